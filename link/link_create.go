@@ -20,6 +20,7 @@ import (
 	"github.com/hawserio/hawser/link/state/purpose"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
+	"github.com/hawserio/hawser/link/switchover/preview"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -31,19 +32,14 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 	if spec.Target != nil && strings.TrimSpace(spec.Target.Name) == spec.Name {
 		return Info{}, failure.OfRequest("%s names the link itself. Give the link to the target another name.", config.TargetLink)
 	}
-	made, err := ls.draft(ctx, spec)
+	all, err := ls.draftBoth(ctx, spec)
 	if err != nil {
 		return Info{}, err
 	}
-	all, img := []*newLink{made}, ls.env.Metadata.Image()
+	made, img := all[0], ls.env.Metadata.Image()
 	if spec.Target != nil {
-		target, err := ls.draft(ctx, *spec.Target)
-		if err != nil {
-			return Info{}, ofTarget(err)
-		}
-		target.rec.CreatedWith = made.rec.ID
-		all = append(all, target)
-		if img, err = img.With([]meta.Change{meta.PutLink(target.rec)}); err != nil {
+		all[1].rec.CreatedWith = made.rec.ID
+		if img, err = img.With([]meta.Change{meta.PutLink(all[1].rec)}); err != nil {
 			return Info{}, failure.OfBroker("check the target", err)
 		}
 	}
@@ -106,6 +102,26 @@ type newLink struct {
 	create.Agreed
 	// replaces is a stored link with the same name, or nil.
 	replaces *meta.Link
+	// silent is set if the link takes a pair over, although one of its Kafkas does not answer.
+	silent *silentKafka
+}
+
+// draftBoth returns the link of a command, and then its target if it has one.
+func (ls *Links) draftBoth(ctx context.Context, spec CreateSpec) ([]*newLink, error) {
+	made, err := ls.draft(ctx, spec)
+	switch {
+	case mayTakeOverWithout(spec, err):
+		return ls.draftWithoutSource(ctx, spec, err)
+	case err != nil:
+		return nil, err
+	case spec.Target == nil:
+		return []*newLink{made}, nil
+	}
+	target, err := ls.draft(ctx, *spec.Target)
+	if mayTakeOverWithout(spec, err) {
+		return ls.draftWithoutTarget(ctx, spec, made, ofTarget(err))
+	}
+	return []*newLink{made, target}, ofTarget(err)
 }
 
 func (ls *Links) draft(ctx context.Context, spec CreateSpec) (*newLink, error) {
@@ -172,7 +188,9 @@ func schemasWarning(link *meta.Link) string {
 func (ls *Links) preview(ctx context.Context, img *meta.Image, spec CreateSpec, made *newLink) (Info, error) {
 	info := ls.info(img, made.rec, nil)
 	info.Warnings, info.SourceTopics = append(made.Warnings, ls.takeOver(ctx, made.rec, made.Brokers, true)...), made.Topics
-	if name := stored.TargetName(made.rec); name != "" && spec.PlanMove {
+	if made.silent != nil {
+		info.Move = new(preview.PlanWithoutLive(made.rec, img.Links[img.LinkIDs[stored.TargetName(made.rec)]]))
+	} else if name := stored.TargetName(made.rec); name != "" && spec.PlanMove {
 		p, err := ls.planMove(ctx, img, made.rec, img.Links[img.LinkIDs[name]])
 		p.Warnings = append(made.Unmatched, p.Warnings...)
 		info.Move = &p

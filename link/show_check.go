@@ -125,6 +125,7 @@ func (r *runner) knownHere() readiness.Here {
 	for _, a := range img.ACLs {
 		here.ACLs[stored.PlanACL(a)] = true
 	}
+	maps.Copy(here.ACLs, aclplan.ACLSet(stored.AlsoACLs(img, r.id), true))
 	here.Locks = stored.Locks(img, r.id)
 	maps.Copy(here.Locks, r.pushes.Leftovers())
 	here.Left = aclplan.ACLSet(footprint.Left(img, r.id), true)
@@ -132,7 +133,7 @@ func (r *runner) knownHere() readiness.Here {
 		here.Undo = f.Undo
 	}
 	if pair := img.Links[r.id]; stored.IsPair(pair) && pair.Pair != nil {
-		here.PairID = pair.Pair.ID
+		here.PairID, here.Kafkas = pair.Pair.ID, stored.KafkasOf(img, pair)
 	}
 	r.addUsers(&here, img)
 	if here.ClientListeners != nil {
@@ -217,10 +218,8 @@ func (r *runner) checkedTarget(img *meta.Image) *readiness.Target {
 		}
 	}
 	t.Banned, _ = stored.SortUsers(stored.OwnersOf(img, r.id).Users, img.Links[r.id].RemoteClusterID, nil)
-	for _, a := range img.ACLs {
-		if carry.OfMove(img, r.id, a) {
-			t.Copied[stored.PlanACL(a)] = true
-		}
+	for _, a := range carry.Followed(img, r.id) {
+		t.Copied[a] = true
 	}
 	return t
 }

@@ -69,11 +69,16 @@ func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *
 	if rule.Size == nil || *rule.Size > 0 {
 		declared = e.declaredLimits(ctx, list)
 	}
+	onStandby := e.ratesOnStandby(ctx, list)
 	topics := make([]gapplan.Topic, len(list))
 	for i, m := range list {
 		topics[i] = gapplan.Topic{Name: m.Topic.Name, Exemption: e.exemptionOf(m, target), RetentionBytes: e.retentionBytes(m, declared)}
+		if onStandby[m.Topic.Name] != nil && configplan.Compacts(m.Topic.Configs[configplan.CleanupPolicy]) {
+			topics[i].Exemption = gapplan.Unmirrored
+		}
 		for _, l := range e.outcomes[m.Topic.Name].Lags {
 			p := gapplan.Partition{Lag: l.AtLeast, PeakRate: max(peaks[m.Topic.ID][l.Partition], float64(l.Traffic.OffsetsPerSecond))}
+			p.PeakRate = max(p.PeakRate, onStandby[m.Topic.Name][l.Partition])
 			if l.SourceEnd < 0 {
 				p.Lag = gapplan.Unknown
 			}
@@ -128,12 +133,8 @@ func (e *execution) declaredLimits(ctx context.Context, list []stored.Mirror) ma
 			names = append(names, m.Topic.Name)
 		}
 	}
-	r := e.ls.runner(e.ls.env.Metadata.Image().LinkIDs[stored.TargetName(e.link)])
-	if r == nil || len(names) == 0 {
-		return nil
-	}
-	target, err := r.remote.Source()
-	if err != nil {
+	target := e.targetClient()
+	if target == nil || len(names) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, dryAskMax)

@@ -47,6 +47,7 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 	target := new(*img.Links[img.LinkIDs[stored.TargetName(made.rec)]])
 	var refusal error
 	err := ls.withBothKafkas(ctx, img, made.rec, target, func(ctx context.Context, both preview.Move) error {
+		both.From.IsSilent, both.To.IsSilent = made.isSilent(made.rec), made.isSilent(target)
 		earlier, err := both.Predecessor(ctx)
 		if earlier == nil {
 			return err
@@ -58,6 +59,8 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 			refusal = undoIsUntrusted(*earlier.Untrusted, made.rec, target)
 		case len(earlier.Rivals) > 0:
 			refusal = undosAreRivals(earlier.Rivals, made.rec, target)
+		case made.silent != nil && earlier.TargetIsLive != both.To.IsSilent: // the Kafka that answers is live
+			refusal = made.silent.err
 		default:
 			refusal = checkUnused(img, target)
 		}
@@ -68,6 +71,7 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 			*made.rec, *target = *settings.WithConnectionOf(made.rec, target), *settings.WithConnectionOf(target, made.rec)
 			made.rec.Swapped = true
 			both.From.Client, both.To.Client = both.To.Client, both.From.Client
+			both.From.IsSilent, both.To.IsSilent = both.To.IsSilent, both.From.IsSilent
 		}
 		live := settings.SourceOf(made.rec).Label()
 		release := releaseCommand(earlier.Name, made.rec)
@@ -113,6 +117,12 @@ func (ls *Links) preparePair(ctx context.Context, img *meta.Image, all []*newLin
 		if img, err = img.With([]meta.Change{meta.PutLink(target)}); err != nil {
 			return nil, nil, failure.OfBroker("check the target", err)
 		}
+	}
+	switch {
+	case made.silent != nil && target == nil:
+		return nil, nil, made.silent.err
+	case made.silent != nil: // the check names the standby's own topics later
+		return img, all, nil
 	}
 	own, err := ls.ownTopics(ctx, img, made.rec, nil)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/link/check/readiness"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/preview"
 	"github.com/hawserio/hawser/link/switchover/protect"
@@ -63,7 +64,8 @@ func (r *runner) onlyOnStandby(ctx context.Context, standby readiness.Source) ([
 	}
 	both := preview.Move{Image: img, From: preview.Side{Link: link, Settings: r.remote.Settings(), Client: live}, To: preview.Side{Link: target, Client: standby}}
 	only, _, err := both.OnlyOnStandby(ctx) // the status names a topic of both Kafkas that cannot be copied
-	return only, err
+	stranded := stored.Stranded(link)
+	return slices.DeleteFunc(only, func(name string) bool { return slices.Contains(stranded, name) }), err
 }
 
 // storeOwnTopics does nothing while the first Kafka stands by, because all selected topics of that one belong to the link.
@@ -71,7 +73,8 @@ func (r *runner) storeOwnTopics(ctx context.Context, own []string) error {
 	isDue := func(img *meta.Image) bool {
 		link := img.Links[r.id]
 		standsBy := link != nil && link.Pair != nil && !link.Swapped && !stored.StepOf(img, r.id).Open()
-		return standsBy && !slices.Equal(link.Pair.OwnTopics, own)
+		mayHaveStranded := standsBy && link.Pair.Overtook && len(link.Pair.Copies) > 0 // its pushes have yet to list those
+		return standsBy && !mayHaveStranded && !slices.Equal(link.Pair.OwnTopics, own)
 	}
 	if !isDue(r.ls.env.Metadata.Image()) {
 		return nil
@@ -91,4 +94,23 @@ func (r *runner) storeOwnTopics(ctx context.Context, own []string) error {
 		next.Pair.OwnTopics = own
 		return []meta.Change{meta.PutLink(&next)}, nil
 	})
+}
+
+// Uncopied implements push.Link. It leaves out the topics that the standby had of its own before it was live.
+func (l pushingLink) Uncopied(ctx context.Context) ([]string, error) {
+	img := l.runner.ls.env.Metadata.Image()
+	link := stored.MoveOver(img, l.runner.id)
+	if link == nil {
+		return nil, errTargetStarts
+	}
+	set, err := settings.Read(link.Name, settings.All(link))
+	if err != nil {
+		return nil, err
+	}
+	set.AutoCreate.Filters = set.AutoCreate.Filters.Without(append(stored.LeftOnStandby(link), stored.OwnTopics(link, nil)...))
+	standby, err := l.runner.remote.Source()
+	if err != nil {
+		return nil, err
+	}
+	return preview.Move{Image: img, From: preview.Side{Link: link, Settings: set}, To: preview.Side{Link: img.Links[l.runner.id], Client: standby}}.Uncopied(ctx)
 }

@@ -250,6 +250,10 @@ type Link struct {
 	SharedACLs []ACL `json:"shared_acls,omitempty"`
 	// RevokedACLs are ALLOWs of a move's source that its target had lost when their topic or group returned (rule G17). They need Revocations.
 	RevokedACLs []ACL `json:"revoked_acls,omitempty"`
+	// This cluster has each ACL and quota only once, for the link that has copied it first. AlsoACLs and AlsoQuotas have those that the source of
+	// this link has too, if one of the two links is a pair. They need Level.
+	AlsoACLs   []ACL   `json:"also_acls,omitempty"`
+	AlsoQuotas []Quota `json:"also_quotas,omitempty"`
 	// Declared has the topics of a move that its target had when it was planned, sorted (rule F34). It needs DeclaredTopics.
 	Declared []string `json:"declared,omitempty"`
 	// SeenEmpty has the mirror topics that were seen without records on both Kafkas of a move (rule F34). It needs DeclaredTopics.

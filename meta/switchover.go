@@ -131,6 +131,9 @@ type Pair struct {
 	// Left has the topics that the last switch has left on the Kafka that stands by now, by name. Applications use them there, so the link leaves
 	// them out, and their copies stay locked on the live Kafka. The next reversal makes them Copies. It needs Level.
 	Left map[string]*StandbyCopy `json:"left,omitempty"`
+	// Stranded has the IDs of the topics that were created on the standby while it was live, and that an emergency has left there, by name. It
+	// needs Level.
+	Stranded map[string]kafka.TopicID `json:"stranded,omitempty"`
 	// OldUndos and OldACLs are the fence that an earlier hawser has left on the standby. They go once the Copies are locked.
 	OldUndos []string `json:"old_undos,omitempty"`
 	OldACLs  []ACL    `json:"old_acls,omitempty"`

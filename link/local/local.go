@@ -206,3 +206,8 @@ var (
 	_ Groups          = (*group.Coordinator)(nil)
 	_ Transactions    = (*txn.Coordinator)(nil)
 )
+
+// MayListAccess reports whether a link has a reason to use stored.ListAlso, and all brokers can read the result.
+func (b *Broker) MayListAccess(ctx context.Context, link kafka.TopicID) bool {
+	return stored.HasNeighbor(b.Metadata.Image(), link) && b.Metadata.RequireUpgraded(ctx) == nil
+}

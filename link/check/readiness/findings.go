@@ -152,6 +152,7 @@ type Here struct {
 	Left       map[aclplan.ACL]bool // by the fences of deleted links
 	Undo       string               // the topic on the source that lists them
 	PairID     kafka.TopicID        // zero unless the standby is a Kafka
+	Kafkas     []string             // the cluster IDs of such a pair
 	Closure    Closure
 	Route      BootstrapRoute
 	Target     *Target // nil for none

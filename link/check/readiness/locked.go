@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/remote/undo"
+	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
 )
 
@@ -26,15 +27,20 @@ func readUndos(ctx context.Context, src Source, topics []topicplan.SourceTopic, 
 
 // leftLocked finds failbacks of other clusters. This one does not mirror the topics of its own.
 func (f *findings) leftLocked(here Here, there There) {
+	isMirrored := func(name string) bool { // otherwise, it is the outage of another team
+		_, is := here.Mirrors[name]
+		return is
+	}
 	for _, u := range there.Undos {
 		names := slices.Collect(maps.Keys(u.Topics))
-		shared := slices.ContainsFunc(names, func(name string) bool { // otherwise, it is the outage of another team
-			_, is := here.Mirrors[name]
-			return is
-		})
+		shared := slices.ContainsFunc(names, isMirrored)
 		// The undo of a standby outlasts a switch if a deleted topic stays locked there. All other topics have opened before the reversal.
 		isOwn := u.Topic == here.Undo || u.Pair != nil && u.Pair.ID == here.PairID
 		if !shared || !u.Credible() || isOwn || slices.ContainsFunc(names, func(name string) bool { return here.Stopped[name].Topic != "" }) {
+			continue
+		}
+		if rivals := undo.Rivals([]undo.Undo{u}, isMirrored, here.Kafkas); len(rivals) > 0 && here.hasStandby() {
+			f.add(Error, stored.CodeRival, u.Topic, "fail that link back, or delete this one", "%s", rivals[0])
 			continue
 		}
 		f.add(Error, "SOURCE_LOCKED", u.Topic, "if that cluster is lost, run "+shellword.Command("hawser link release", u.Name)+" with the address of the source",

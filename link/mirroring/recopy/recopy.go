@@ -226,7 +226,7 @@ func (c *Runner) waitsForWindow(m stored.Mirror, now time.Time) bool {
 		return true
 	}
 	hasPassed := now.Sub(c.warned[m.Topic.ID]) >= settings.Window(link)
-	cannotRewind := stored.IsPair(link) && stored.NeedsHistory(m.Rec) // a Kafka as the standby cannot return to an earlier time
+	cannotRewind := stored.IsPair(link) // a Kafka as the standby cannot return to an earlier time
 	if (hasPassed || cannotRewind) && !stored.Rehearsing(link, now.UnixMilli()) {
 		return false
 	}

@@ -94,14 +94,8 @@ func (t *Tasks) compareQuotas(ctx context.Context, ask func(context.Context) ([]
 		key := meta.QuotaEntity(entity).Key()
 		return before[key] || after[key]
 	})
-	img, copied, others := t.broker.Metadata.Image(), aclplan.Quotas{}, aclplan.Quotas{}
-	for entity, q := range img.Quotas {
-		if _, wanted := there[aclplan.QuotaEntity(entity)]; q.Link == t.id || wanted && t.mayChange(img, q) {
-			copied[aclplan.QuotaEntity(entity)] = q.Values
-		} else {
-			others[aclplan.QuotaEntity(entity)] = q.Values
-		}
-	}
+	img := t.broker.Metadata.Image()
+	copied, others := t.sortQuotas(img, there)
 	changes := aclplan.SyncQuotas(there, copied, others, t.link.Settings().Quotas.FactorOf(img.Links[t.id]))
 	maps.DeleteFunc(changes, func(entity aclplan.QuotaEntity, _ map[string]float64) bool {
 		return slices.ContainsFunc(answers, func(a agreement.Answer[aclplan.Quotas]) bool {
@@ -118,12 +112,29 @@ func (t *Tasks) compareQuotas(ctx context.Context, ask func(context.Context) ([]
 	return changes, err
 }
 
+// sortQuotas returns the quotas of this cluster that follow the source, and those that keep the link from copying theirs.
+func (t *Tasks) sortQuotas(img *meta.Image, source aclplan.Quotas) (copied, others aclplan.Quotas) {
+	copied, others = stored.SyncedQuotas(img, t.id), aclplan.Quotas{}
+	for entity, q := range img.Quotas {
+		e := aclplan.QuotaEntity(entity)
+		switch _, wanted := source[e]; {
+		case copied[e] != nil, stored.MayShare(img, t.id, q.Link):
+		case wanted && t.mayChange(img, q):
+			copied[e] = q.Values
+		default:
+			others[e] = q.Values
+		}
+	}
+	return copied, others
+}
+
 // mayChange reports whether an entry is missing, or belongs to this link or to a deleted one.
 func (t *Tasks) mayChange(img *meta.Image, q *meta.Quota) bool {
 	return q == nil || q.Link == t.id || !q.Link.IsZero() && img.Links[q.Link] == nil
 }
 
 func (t *Tasks) changeQuotas(ctx context.Context, changes aclplan.Quotas) error {
+	mayList := len(changes) > 0 && t.broker.MayListAccess(ctx, t.id)
 	for some := range slices.Chunk(changes.Entities(), stored.BatchMax-1) {
 		var entries []event.AuditEntry
 		err := t.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
@@ -131,13 +142,18 @@ func (t *Tasks) changeQuotas(ctx context.Context, changes aclplan.Quotas) error 
 			if img.Links[t.id] == nil || !outage.FollowsSource(img, t.id) || !t.link.Settings().Quotas.Enabled {
 				return nil, nil
 			}
-			out := []meta.Change{meta.KeepLink(t.id)}
+			var out []meta.Change
+			listed, listing := stored.AlsoQuotas(img, t.id), aclplan.Quotas{}
 			for _, entity := range some {
-				if q := (&meta.Quota{Entity: meta.QuotaEntity(entity), Values: changes[entity], Link: t.id}); t.mayChange(img, img.Quotas[q.Entity]) {
+				q := &meta.Quota{Entity: meta.QuotaEntity(entity), Values: changes[entity], Link: t.id}
+				switch now := img.Quotas[q.Entity]; {
+				case listed[entity] != nil, mayList && now != nil && stored.MayShare(img, t.id, now.Link):
+					listing[entity] = q.Values
+				case t.mayChange(img, now):
 					out, entries = append(out, meta.PutQuota(q)), append(entries, t.quotaEntry(entity, q.Values))
 				}
 			}
-			return out, nil
+			return append(out, stored.ListAlso(img.Links[t.id], nil, listing)), nil
 		})
 		if err != nil {
 			return fmt.Errorf("store client quotas: %w", err)

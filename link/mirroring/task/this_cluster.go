@@ -48,11 +48,10 @@ func (l thisCluster) CreateMirror(ctx context.Context, source string) error {
 
 func (l thisCluster) ACLs() (copied, others []aclplan.ACL) {
 	img := l.broker.Metadata.Image()
+	copied = stored.SyncedACLs(img, l.id)
+	isCopied := aclplan.ACLSet(copied, true)
 	for _, a := range img.ACLs {
-		one := stored.PlanACL(a)
-		if a.Link == l.id {
-			copied = append(copied, one)
-		} else if !l.mayAdopt(img, a) {
+		if one := stored.PlanACL(a); !isCopied[one] && !l.mayAdopt(img, a) && !stored.MayShare(img, l.id, a.Link) {
 			others = append(others, one)
 		}
 	}
@@ -71,32 +70,23 @@ func (l thisCluster) ChangeACLs(ctx context.Context, changes []aclplan.ACLChange
 	if keeps || len(l.broker.Metadata.Image().RemovedACLs) > 0 {
 		atOnce /= 2 // two operations each
 	}
+	mayList := l.broker.MayListAccess(ctx, l.id)
 	for chunk := range slices.Chunk(changes, atOnce) {
 		var removed []aclplan.ACL
-		err := l.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		err := l.broker.Metadata.Update(ctx, func(img *meta.Image) (out []meta.Change, _ error) {
 			removed = nil
 			restoring := keeps && stored.StepOf(img, l.id) == pushplan.StepPromoting // a failover puts removed ACLs into effect
 			if img.Links[l.id] == nil || !outage.FollowsSource(img, l.id) || restoring {
 				return nil, nil
 			}
-			out := []meta.Change{meta.KeepLink(l.id)}
-			for _, c := range chunk {
-				a := stored.MetaACL(c.ACL, l.id)
-				now := img.ACLs[a.Key()]
-				switch {
-				case c.Remove && now != nil && now.Link == l.id:
-					out, removed = append(out, meta.DeleteACL(a)), append(removed, c.ACL)
-					if keeps {
-						out = append(out, meta.PutRemovedACL(meta.RemovedACL{ACL: *a, AtMs: l.broker.Now().UnixMilli()}))
-					}
-				case !c.Remove && (now == nil || l.mayAdopt(img, now)):
-					out = append(out, meta.PutACL(a))
-					if img.RemovedACLs[a.Key()] != nil {
-						out = append(out, meta.DeleteRemovedACL(a))
-					}
-				}
+			out, removed = l.changeCopies(img, chunk, keeps)
+			listed := aclplan.ACLSet(stored.AlsoACLs(img, l.id), true)
+			isListing := func(c aclplan.ACLChange) bool {
+				now := img.ACLs[stored.MetaACL(c.ACL, l.id).Key()]
+				return c.Remove && listed[c.ACL] || !c.Remove && mayList && now != nil && stored.MayShare(img, l.id, now.Link)
 			}
-			return out, nil
+			listing := slices.DeleteFunc(slices.Clone(chunk), func(c aclplan.ACLChange) bool { return !isListing(c) })
+			return append(out, stored.ListAlso(img.Links[l.id], listing, nil)), nil
 		})
 		if err != nil {
 			return err
@@ -104,4 +94,25 @@ func (l thisCluster) ChangeACLs(ctx context.Context, changes []aclplan.ACLChange
 		l.broker.AuditACLs("sync-delete-acls", l.name, removed)
 	}
 	return nil
+}
+
+// changeCopies returns the changes of this cluster's ACLs. keeps says that the link remembers the removed ones.
+func (l thisCluster) changeCopies(img *meta.Image, changes []aclplan.ACLChange, keeps bool) (out []meta.Change, removed []aclplan.ACL) {
+	for _, c := range changes {
+		a := stored.MetaACL(c.ACL, l.id)
+		now := img.ACLs[a.Key()]
+		switch {
+		case c.Remove && now != nil && now.Link == l.id:
+			out, removed = append(out, meta.DeleteACL(a)), append(removed, c.ACL)
+			if keeps {
+				out = append(out, meta.PutRemovedACL(meta.RemovedACL{ACL: *a, AtMs: l.broker.Now().UnixMilli()}))
+			}
+		case !c.Remove && (now == nil || l.mayAdopt(img, now)):
+			out = append(out, meta.PutACL(a))
+			if img.RemovedACLs[a.Key()] != nil {
+				out = append(out, meta.DeleteRemovedACL(a))
+			}
+		}
+	}
+	return out, removed
 }

@@ -176,6 +176,9 @@ func (c Access) Inherit(ctx context.Context, target source.Target, f access.Fact
 			return changes[:min(len(changes), stored.BatchMax)], nil
 		})
 	}
+	if err == nil && c.Broker.MayListAccess(ctx, set.Move) {
+		err = c.Broker.Metadata.Update(ctx, heir.listShared)
+	}
 	if err != nil {
 		return false, fmt.Errorf("take over the ACLs and quotas of the pair: %w", err)
 	}
@@ -224,4 +227,24 @@ func (h heir) changes(img *meta.Image) []meta.Change {
 		}
 	}
 	return slices.Concat(first, denies, allows, last)
+}
+
+// listShared lists the entries whose copies belong to another link.
+func (h heir) listShared(img *meta.Image) ([]meta.Change, error) {
+	if img.Links[h.link] == nil {
+		return nil, nil
+	}
+	var acls []aclplan.ACLChange
+	for _, a := range h.acls {
+		if now := img.ACLs[stored.MetaACL(a, h.link).Key()]; now != nil && stored.MayShare(img, h.link, now.Link) {
+			acls = append(acls, aclplan.ACLChange{ACL: a})
+		}
+	}
+	quotas := stored.AlsoQuotas(img, h.link)
+	for e, limits := range h.quotas {
+		if now := img.Quotas[meta.QuotaEntity(e)]; quotas[e] == nil && now != nil && stored.MayShare(img, h.link, now.Link) {
+			quotas[e] = limits
+		}
+	}
+	return []meta.Change{stored.ListAlso(img.Links[h.link], acls, quotas)}, nil
 }

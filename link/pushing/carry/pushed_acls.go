@@ -24,8 +24,12 @@ var TooManyACLs = fmt.Sprintf("the target would get more than %d ACLs, the maxim
 // ownACLs returns those of this cluster. For a move, they must come from its source.
 func ownACLs(img *meta.Image, set settings.Push) aclplan.ACLFacts {
 	facts := aclplan.ACLFacts{Match: set.ACLs.Match, OfTopics: set.ACLs.OfTopics()}
-	for _, own := range img.ACLs {
-		if set.ACLs.Enabled && (set.Move.IsZero() || OfMove(img, set.Move, own)) {
+	switch {
+	case !set.ACLs.Enabled:
+	case !set.Move.IsZero():
+		facts.Source = Followed(img, set.Move)
+	default:
+		for _, own := range img.ACLs {
 			facts.Source = append(facts.Source, stored.PlanACL(own))
 		}
 	}

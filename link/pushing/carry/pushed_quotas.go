@@ -14,19 +14,15 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// SyncQuotas gives the target of a move the client quotas that its migration has copied from the source.
-func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal string, hasOwnTopics bool) ([]aclplan.AccessNote, error) {
+// SyncQuotas gives the target of a move the client quotas that its migration has copied from the source. last is the last
+// decision about its ACLs, or nil.
+func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal string, last *access.Copies) ([]aclplan.AccessNote, error) {
 	img, set := c.Broker.Metadata.Image(), c.Settings().Push
 	link := img.Links[c.ID]
 	if !set.Quotas.Enabled || link == nil {
 		return nil, nil
 	}
-	here, given := aclplan.Quotas{}, GivenQuotas(link)
-	for entity, q := range img.Quotas {
-		if q.Link == set.Move {
-			here[aclplan.QuotaEntity(entity)] = q.Values
-		}
-	}
+	here, given := stored.SyncedQuotas(img, set.Move), GivenQuotas(link)
 	pair := pairOf(img, c.ID, set)
 	if len(here)+len(given) == 0 && pair == nil {
 		return nil, nil
@@ -35,6 +31,7 @@ func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal 
 	if err != nil {
 		return nil, err
 	}
+	var kept []aclplan.AccessNote
 	if pair != nil {
 		if stored.OwnersOf(img, set.Move).Link != set.Move { // see Inherit
 			return nil, nil
@@ -43,14 +40,16 @@ func (c Access) SyncQuotas(ctx context.Context, target source.Target, principal 
 		// Hawser reads one Kafka and writes to the other, so each Kafka keeps its own limits for hawser's user, also if the names are equal.
 		maps.DeleteFunc(given, func(e aclplan.QuotaEntity, _ []map[string]float64) bool { return e.IsOfAny(pair.OwnUsers) })
 		q.Source, q.There, q.Given = here.WithoutUsers(pair.OwnUsers), there.WithoutUsers(pair.OwnUsers), given
+		q.IsLiveForOthers = last != nil && last.IsLiveForOthers()
+		kept = q.Notes()
 		if err := c.storeQuotaOwners(ctx, q.Next()); err != nil {
 			return nil, err
 		}
 		here, given = q.Followed()
 	}
-	here, notes := access.Quotas{Source: here, There: there, Given: given, HasOwnTopics: hasOwnTopics, Principal: principal,
+	here, notes := access.Quotas{Source: here, There: there, Given: given, HasOwnTopics: last == nil || last.HasOwnTopics(), Principal: principal,
 		ClientID: c.Settings().Source.ClientID}.Select()
-	return notes, c.changeQuotas(ctx, target, here, there, given)
+	return append(notes, kept...), c.changeQuotas(ctx, target, here, there, given)
 }
 
 // GivenQuotas returns those that a link has set on its target.

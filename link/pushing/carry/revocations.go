@@ -22,7 +22,7 @@ func Followed(img *meta.Image, move kafka.TopicID) (list []aclplan.ACL) {
 			list = append(list, stored.PlanACL(a))
 		}
 	}
-	return list
+	return append(list, aclplan.WithoutACLs(stored.AlsoACLs(img, move), list)...)
 }
 
 func revokedOf(img *meta.Image, move kafka.TopicID) []aclplan.ACL {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/link/local/outage"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/undo"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -109,6 +110,9 @@ func (k *Keeper) writeUndo(ctx context.Context, at time.Time, access func() (map
 	}
 	content := l.Undo(k.Pushes.Carried)
 	link, replaced := undo.Link{Name: k.Name, Users: slices.Compact(slices.Sorted(slices.Values(outage.ChangedUsers(l.Image, k.Link))))}, ""
+	if content.Pair != nil && content.Pair.Live != content.Pair.Own {
+		link.LiveAddress = settings.SourceOf(stored.PairOver(l.Image, l.ID)).Address
+	}
 	if copies { // otherwise, all goes that a canceled failback has left
 		link.AtMs, replaced = max(at.UnixMilli(), 0), undo.KeyTopic
 	}

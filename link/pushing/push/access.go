@@ -341,7 +341,7 @@ func (g *granter) dropTemporary(ctx context.Context, target source.Target) (gone
 
 // syncQuotas shows its error, because topics work without quotas.
 func (g *granter) syncQuotas(ctx context.Context, target source.Target) {
-	notes, err := g.access.SyncQuotas(ctx, target, g.target.Principal, g.last == nil || g.last.HasOwnTopics())
+	notes, err := g.access.SyncQuotas(ctx, target, g.target.Principal, g.last)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.shown.quotas, g.shown.quotasError = notes, mirror.Problem{}

@@ -73,6 +73,7 @@ func (e *execution) checkAssessed(ctx context.Context, target source.Target, lis
 		reviewFence(c.assessment, c.out)
 		checks.describe(c.assessment, c.out)
 		e.planFirstCopy(c)
+		warnOfLostTopic(c)
 		c.rec.Merge.WasComplete = stored.HasOpened(c.old) && c.target.Exists
 	}
 	e.assessor.warnOfLeftovers(ctx, target, checks, planned)

@@ -43,7 +43,8 @@ func (e *execution) planFirstCopy(c candidate) {
 	}
 	m := c.rec.Merge
 	fills := gap > 0 && c.plan.Method.KeepsOffsets()
-	mayHaveReaders := c.wasReadable() && (c.facts.Known || max(gap, holes) <= moveplan.GapMax)
+	isCheap := max(gap, holes) <= moveplan.GapMax && (gap < pushplan.ManyPurged || !stored.PolicyOf(c.rec).Final) // nobody needs a standby's copy
+	mayHaveReaders := c.wasReadable() && (c.facts.Known || isCheap)
 	if mayHaveReaders || m.Continued {
 		fills, m.Fill = false, nil
 	}

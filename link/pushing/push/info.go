@@ -128,6 +128,9 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		if l.notLocked != "" { // the warning was stored before the attempt
 			info.Warnings = slices.DeleteFunc(slices.Clone(info.Warnings), func(text string) bool { return text == lockWarning(rec) })
 		}
+		if r.broker.Now().Sub(time.UnixMilli(rec.SinceMs)) > lostTopicShown {
+			info.Warnings = slices.DeleteFunc(slices.Clone(info.Warnings), func(text string) bool { return text == lostTopicWarning })
+		}
 		if info.Throttle != "" {
 			info.Warnings = append(slices.Clip(info.Warnings), info.Throttle+".")
 		}

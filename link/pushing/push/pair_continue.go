@@ -60,12 +60,18 @@ func (r *Runner) continueStandby(ctx context.Context, pair *meta.Link) (taken ma
 	}
 	ctx, cancel := context.WithTimeout(ctx, beginMax)
 	defer cancel()
-	list, displaced := r.earlierCopies(r.broker.Metadata.Image(), pair)
+	list, _ := r.earlierCopies(r.broker.Metadata.Image(), pair)
+	hasReturned := slices.ContainsFunc(list, func(c earlierCopy) bool { return c.entry != nil && !c.entry.Seam.SourceID.IsZero() })
+	err := cmp.Or(r.findStranded(ctx, pair, hasReturned), r.adoptStranded(ctx))
+	list, displaced := r.earlierCopies(r.broker.Metadata.Image(), cmp.Or(r.pairLink(), pair))
 	taken = map[kafka.TopicID]bool{}
 	for _, m := range displaced {
 		taken[m.Topic.ID] = true
 	}
-	lost, err := r.takeCopies(ctx, list)
+	var lost map[kafka.TopicID]bool
+	if err == nil {
+		lost, err = r.takeCopies(ctx, list)
+	}
 	r.mu.Lock()
 	for _, c := range list {
 		taken[c.Topic.ID] = !lost[c.Topic.ID]

@@ -23,6 +23,21 @@ const (
 	missingMax = 30 * time.Second
 )
 
+const copiedAgain = "the topic no longer exists there, so it is copied again"
+
+// Somebody who frees the disk of a standby must learn why the topic is back. So its new push has this warning, for lostTopicShown.
+const (
+	lostTopicWarning = "The topic was deleted on the standby, and hawser has created it again. If it needs no standby, exclude it in " +
+		"--auto-mirror of 'hawser link update', and then delete its mirror topic."
+	lostTopicShown = 3 * 24 * time.Hour
+)
+
+func warnOfLostTopic(c candidate) {
+	if c.old != nil && c.old.ErrorText == copiedAgain && stored.PolicyOf(c.rec).Final {
+		c.out.warn(lostTopicWarning)
+	}
+}
+
 // reconsider returns the jobs that go on with their stage.
 func (r *Runner) reconsider(ctx context.Context, target source.Target, stage pushplan.Stage, jobs []*job) ([]*job, error) {
 	if stage.After(pushplan.OnLost) == "" && stage.After(pushplan.OnYielded) == "" {
@@ -66,7 +81,7 @@ func (r *Runner) findLostTopics(ctx context.Context, target source.Target, jobs 
 		}
 		gone := errcode.Problem(errcode.Differs("topic '%s' no longer exists on the other cluster. Run the command again", j.Target.Name))
 		if stored.OfMove(j.Push) {
-			gone.Text = "the topic no longer exists there, so it is copied again"
+			gone.Text = copiedAgain
 		}
 		switch {
 		case !j.live.topicLost:

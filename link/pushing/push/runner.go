@@ -75,6 +75,8 @@ type Link interface {
 	MirrorLag(ctx context.Context, topic kafka.TopicID) string
 	// SourceNames returns access.Move.OnSource for the move that names the link, or nil if its source cannot be read.
 	SourceNames(context.Context) access.Names
+	// Uncopied returns the topics of a pair's standby that the pair selects, and that are no copies. The live Kafka may have them too.
+	Uncopied(context.Context) ([]string, error)
 	// Originals describes the source topics of present or former mirror topics of any link, as far as they can be read.
 	Originals(ctx context.Context, topics []*meta.Topic) map[kafka.TopicID]pushplan.Target
 }
@@ -93,6 +95,8 @@ type Runner struct {
 	stager   *stager
 	standby  *standby
 	work     map[pushplan.Stage]work
+
+	strandedAt time.Time // when findStranded has last looked. Only RunMove uses it
 
 	wakes     chan struct{}      // room for one
 	isLooking atomic.Bool        // during LookInTime
@@ -223,6 +227,7 @@ func (r *Runner) Step(ctx context.Context) (rest time.Duration) {
 	}
 	r.keepWaitingLocked(ctx)
 	r.storeStarts(ctx)
+	r.renewCopies(ctx)
 	if r.standby.pairHasEnded() {
 		return 0
 	}

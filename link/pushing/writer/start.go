@@ -152,10 +152,14 @@ func (r *round) fillsStart() bool {
 
 // markGap uses markers for the offsets up to the log start. It can stop early, when the round's time is over.
 func (r *round) markGap(start kafka.Offset) error {
+	gap, img := int64(start-r.Pushed.Local), r.leader.Broker.Metadata.Image()
+	r.Outrun = gap >= pushplan.ManyPurged && stored.MayRenewCopy(img, r.rec)
+	if r.Outrun {
+		return errcode.New(mirror.LagNotZero, "the standby gets a new copy, because "+stored.LacksExpired)
+	}
 	if err := r.noteSkipped(start); err != nil {
 		return err
 	}
-	gap, img := int64(start-r.Pushed.Local), r.leader.Broker.Metadata.Image()
 	isTooLarge := gap > moveplan.GapMax && stored.OfMove(r.rec) && !r.dense()
 	if isTooLarge && !Acknowledged(img, r.rec, moveplan.GapTooLarge) {
 		return errcode.New(mirror.TargetDiffers, fmt.Sprintf("the source has deleted %d offsets before they were copied. The target needs %.1f GB of "+

@@ -58,6 +58,8 @@ type Progress struct {
 	Skipped meta.OffsetRange `json:",omitzero"`
 	Filled  kafka.Offset     `json:",omitempty"` // as in pushplan.FillPart
 	Spare   kafka.Offset     `json:",omitempty"` // the next value for its Rolled; 0 for none
+	// Outrun says that so many offsets were deleted before they were pushed that the standby of a pair waits for a new copy.
+	Outrun bool `json:",omitempty"`
 	// Waits says that the copy cannot pass deleted offsets yet, because the groups of a standby still need its older records.
 	Waits bool `json:",omitempty"`
 	// Sealed says that all records were pushed and compared, and that the target had no others when it was asked in the stage DRAINING.

@@ -63,19 +63,14 @@ func emptiedMs(s *meta.Spared) int64 {
 func (g *Guard) massOfACLs(img *meta.Image, lacking []aclplan.ACL) (sinceMs int64, is bool) {
 	now := g.Broker.Now()
 	sinceMs = now.UnixMilli()
-	gone, going := slices.Clone(lacking), aclplan.ACLSet(lacking, true)
+	gone := slices.Clone(lacking)
 	for key, r := range img.RemovedACLs {
 		if r.ACL.Link == g.ID && img.ACLs[key] == nil && now.Sub(time.UnixMilli(r.AtMs)) <= loss.Together {
 			gone = append(gone, stored.PlanACL(&r.ACL))
 			sinceMs = min(sinceMs, r.AtMs)
 		}
 	}
-	var left []aclplan.ACL
-	for _, a := range img.ACLs {
-		if a.Link == g.ID && !going[stored.PlanACL(a)] {
-			left = append(left, stored.PlanACL(a))
-		}
-	}
+	left := without(stored.SyncedACLs(img, g.ID), lacking)
 	return sinceMs, len(lacking) > 0 && loss.MassOfACLs(gone, left)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/state/topicplan"
 	"github.com/hawserio/hawser/meta"
@@ -37,7 +38,19 @@ func guard(img *meta.Image, id kafka.PartitionID, kept partition.Kept) partition
 	}
 	if entries := img.Partitions[id.Topic]; entries != nil && int(id.Partition) < len(entries.List) {
 		kept.Start = max(kept.Start, meta.MarkedOffset(rec.Released, id.Partition, entries.List[id.Partition].Truncations))
+		kept.Start = max(kept.Start, afterLongOutage(img.Links[rec.Link], entries.List[id.Partition]))
 	}
 	kept.Guarded = true
 	return kept
+}
+
+// afterLongOutage returns where a partition of a pair has gone on after many offsets had expired on the source, or 0. A pair cannot return to an
+// earlier time, and its standby gets a new copy only if hawser's log begins after those offsets. So the window keeps nothing before them.
+func afterLongOutage(link *meta.Link, entry meta.Partition) (start kafka.Offset) {
+	for _, j := range entry.Jumps {
+		if stored.IsPair(link) && j.To-j.From >= pushplan.ManyPurged {
+			start = j.To
+		}
+	}
+	return start
 }

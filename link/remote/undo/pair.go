@@ -169,3 +169,15 @@ func (w *watched) readOn(ctx context.Context, target source.Target, topic string
 		return err == nil, err
 	})
 }
+
+// Rivals returns those of some undos of a pair's source that keep its topics closed for another standby. kafkas has the cluster IDs of the pair.
+func Rivals(list []Undo, isOfPair func(topic string) bool, kafkas []string) (rivals []footprint.Rival) {
+	for _, u := range list {
+		closed := slices.DeleteFunc(slices.Sorted(maps.Keys(u.Topics)), func(name string) bool { return !isOfPair(name) || u.opened[name] })
+		r := footprint.Rival{Topic: u.Topic, Link: u.Name, Pair: u.Pair, Topics: closed}
+		if len(closed) > 0 && u.Credible() && r.IsOfOtherKafkas(kafkas...) {
+			rivals = append(rivals, r)
+		}
+	}
+	return rivals
+}

@@ -28,6 +28,7 @@ const (
 	KeyTopic    = "topic/"
 	KeyPatterns = "patterns"
 	KeyAccess   = "access/"
+	KeyAddress  = "address"
 )
 
 // Version is that of the format. Version 1 lacks KeyPatterns, and version 2 lacks Link.Pair. An undo has the lowest one that can hold it.
@@ -42,6 +43,8 @@ type Link struct {
 	Users []string `json:"users,omitempty"` // whose passwords have changed during the outage
 	// Pair is set if the cluster is the standby of another Kafka.
 	Pair *footprint.UndoPair `json:"pair,omitempty"`
+	// LiveAddress has the bootstrap servers of that Kafka, or is empty. It has a record of its own, which older versions vouch for and ignore.
+	LiveAddress string `json:"-"`
 }
 
 // Topic is what must be undone for one topic.
@@ -58,6 +61,9 @@ func Records(link Link, content footprint.Undo) map[string]any {
 		link.Version, link.Name, link.Pair = Version, content.Name, content.Pair
 	}
 	records[KeyLink] = link
+	if link.LiveAddress != "" {
+		records[KeyAddress] = link.LiveAddress
+	}
 	for name, t := range content.Topics {
 		records[KeyTopic+name] = t
 	}
@@ -149,6 +155,8 @@ func (u *Undo) add(key string, value []byte) (err error) {
 	switch name, isTopic := strings.CutPrefix(key, KeyTopic); {
 	case key == KeyLink:
 		err = json.Unmarshal(value, &u.Link)
+	case key == KeyAddress:
+		err = json.Unmarshal(value, &u.LiveAddress)
 	case key == KeyPatterns:
 		err = json.Unmarshal(value, &u.patterns)
 	case isTopic:

@@ -2,7 +2,7 @@
 // deleted topic, before a Kafka frees its name, and the records that a switch purges there (rule B3).
 //
 // Invariants:
-//   - The standby's topic is deleted only after a plan has shown that, and only by its ID.
+//   - The standby's topic is deleted only by its ID, and only after a plan has shown that, unless it has no records of its own.
 //   - By then, a quarantine topic has each record that only the standby had, and a repair has decided about it.
 //   - By then, hawser has mirrored the whole topic, so the live Kafka may die at any step.
 //   - The topic is locked when it is deleted, and ends where hawser has last looked for its records.

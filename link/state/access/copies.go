@@ -64,9 +64,12 @@ type decision struct {
 	unguarded  []aclplan.ACL
 	exceptions entries
 	// added has the barriers and bans that are due or not gone yet, and dueBans the bans that are due.
-	added    map[aclplan.ACL]Kind
-	dueBans  []aclplan.ACL
-	unbanned []string // the principals of the bans that the standby cannot get
+	added   map[aclplan.ACL]Kind
+	dueBans []aclplan.ACL
+	// usedTopics has the standby's own topics that accept writes, and neighbors the users who may write to one of them.
+	usedTopics scopes
+	neighbors  map[string]bool
+	unbanned   []string // the principals of the bans that the standby cannot get
 }
 
 // Decide returns what the target should have now. Hawser's own ALLOWs must arrive first, then the DENYs, and then the other ALLOWs. Entries go
@@ -100,6 +103,7 @@ func Decide(f Facts) Copies {
 	d.addPasses()
 	d.keepCopies(true)
 	d.spareRevoked()
+	d.spareNeighbors()
 	wanted := slices.DeleteFunc(d.wanted.list(), func(a aclplan.ACL) bool { return d.has[a] && !d.copied[a] })
 	if f.Pair != nil {
 		wanted = append(wanted, d.additions(f, CopiesMax-len(wanted))...)
@@ -162,6 +166,7 @@ func newDecision(f Facts) *decision {
 	d.live = d.lockedNames
 	if f.Move != nil {
 		d.findOwners()
+		d.findNeighbors()
 	}
 	return d
 }

@@ -16,6 +16,7 @@
 //     what hawser has made of a pattern, and the entries of hawser's users are never copied. If the live Kafka revokes a part of a
 //     pattern of the standby, the standby gets a DENY for that part (rule B9).
 //  7. A standby keeps out the consumers of the live Kafka's groups until it becomes live, and deleted users also afterwards (rule B11).
+//  8. A pair takes nothing away that the writers of its standby's own topics may need, and copies no entry about those topics (rule B14).
 //
 // # Example
 //

@@ -156,6 +156,8 @@ func (d *decision) obstacle(a aclplan.ACL) reason {
 		return stopsUsedID
 	case d.undoesRevocation(a):
 		return revokedThere
+	case d.isOfNeighbor(a):
+		return coversOwn
 	case d.live.has(s) && !d.opensMovedGroup(a), mayBeOpen && plant.On("copies-close-target"):
 		return fits
 	case !a.Denies() && plant.On("copies-open-own-topics"):

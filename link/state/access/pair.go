@@ -31,6 +31,8 @@ const (
 	// Hawser has added these to a standby: see pair_additions.go. They need meta.Level.
 	Barrier Kind = "BARRIER"
 	Ban     Kind = "BAN"
+	// Neighbor is Original for an entry about a topic or group that was the standby's own: see pair_neighbors.go. It needs meta.Level.
+	Neighbor Kind = "NEIGHBOR"
 )
 
 // OwnersMax is the maximum number of ACLs whose owners a pair remembers, and also that of quotas. They are all in one record.
@@ -181,7 +183,7 @@ func (c Copies) Owners() (owners map[aclplan.ACL]Owner, isComplete bool) {
 	}
 	c.d.withAdditions(owners)
 	isComplete = len(owners) <= OwnersMax
-	for _, kind := range []Kind{Original, Both, Own, Made, Exception} { // a forgotten one of the first kinds does the least harm
+	for _, kind := range []Kind{Original, Neighbor, Both, Own, Made, Exception} { // a forgotten one of the first kinds does the least harm
 		if len(owners) <= OwnersMax {
 			break
 		}
@@ -239,8 +241,10 @@ func (d *decision) ownersOnStandby() map[aclplan.ACL]Owner {
 	for a := range d.onLive {
 		switch was := p.Owners[a]; {
 		case has[a], p.isHawsers(a):
-		case p.staysOnLive(a), was.Kind == Both && has.includes(a):
+		case p.staysOnLive(a), was.Kind == Both && has.includes(a), d.wasRevokedOnStandby(a):
 			owners[a] = was
+		case p.Adds && d.isOfNeighbor(a):
+			owners[a] = Owner{Neighbor, p.Live}
 		default:
 			owners[a] = Owner{Original, p.Live}
 		}
@@ -262,6 +266,8 @@ func (c Copies) Differences() (notes []aclplan.AccessNote) {
 	onLive, onStandby := setOf(d.unguarded), entries{}
 	for a, o := range owners {
 		switch {
+		case d.onLive[a] && d.wasRevokedOnStandby(a):
+			onLive[a] = true
 		case len(brought.within(scopeOf(a))) == 0, o.Kind == Ban && slices.Contains(p.BannedOnLive, a.Principal):
 		case p.staysOnLive(a) && d.onLive[a] && !has.includes(a):
 			onLive[a] = true

@@ -108,12 +108,13 @@ func (d *decision) barriers(standby index) (list []aclplan.ACL) {
 		for _, a := range standby.on(group) {
 			user := a.Principal
 			readsOnBoth := standby.allows(user, read, group) && (isOpenOnLive || live.allows(user, read, group))
-			if readsOnBoth && user != everybody && !d.isOwnUser(user) {
+			if readsOnBoth && user != everybody && !d.isOwnUser(user) && !d.readsOnStandby(user) {
 				found[group.entry(deny, user, read)] = true
 			}
 		}
 		some := found.list()
-		if d.Move.Default == Open && d.Move.Principal != "" && len(standby.on(group)) == 0 { // its first ACL closes it
+		isOpen := d.Move.Default == Open && len(standby.on(group)) == 0
+		if isOpen && d.Move.Principal != "" && len(d.usedTopics) == 0 { // its first ACL closes it
 			some = []aclplan.ACL{d.pass(group), group.entry(allow, everybody, describe)}
 		}
 		if len(list)+len(some) <= barriersMax && !d.own.has(group) {

@@ -26,6 +26,8 @@ type PairQuotas struct {
 	// Source has the quotas of the live Kafka, as the standby would get them. There has those of the standby.
 	Source, There aclplan.Quotas
 	Given         moveplan.GivenQuotas
+	// IsLiveForOthers is that of Copies. The standby then loses no quota, and keeps the limits that somebody changes there.
+	IsLiveForOthers bool
 }
 
 func (q PairQuotas) is(e aclplan.QuotaEntity, o Owner) bool {
@@ -58,11 +60,31 @@ func (q PairQuotas) Followed() (aclplan.Quotas, moveplan.GivenQuotas) {
 		switch shared := q.isShared(e); {
 		case !shared && q.is(e, Owner{Own, q.Live}), shared && q.Switched && len(given[e]) == 0:
 			delete(source, e)
+		case q.IsLiveForOthers && !q.Switched && q.differs(e):
+			delete(source, e)
+			delete(given, e)
 		case shared && !q.Switched && !slices.ContainsFunc(given[e], func(limits map[string]float64) bool { return maps.Equal(limits, q.There[e]) }):
 			given[e] = append(slices.Clip(given[e]), q.There[e])
 		}
 	}
 	return source, given
+}
+
+// differs reports whether the live Kafka has deleted a shared quota, or somebody has changed it on the standby.
+func (q PairQuotas) differs(e aclplan.QuotaEntity) bool {
+	isAsGiven := slices.ContainsFunc(q.Given[e], func(limits map[string]float64) bool { return maps.Equal(limits, q.There[e]) })
+	return q.isShared(e) && !maps.Equal(q.Source[e], q.There[e]) && (len(q.Source[e]) == 0 || !isAsGiven)
+}
+
+// Notes names the quotas that Followed leaves to the standby.
+func (q PairQuotas) Notes() (notes []aclplan.AccessNote) {
+	for _, e := range q.entities() {
+		if q.IsLiveForOthers && !q.Switched && q.differs(e) {
+			notes = append(notes, aclplan.AccessNote{Code: CodeQuotaLeft, Subject: e.String(), Fix: "make it equal on both Kafkas, or acknowledge this",
+				Text: "The quota " + e.String() + " differs on the two Kafkas. Hawser leaves it, because the standby is live for other topics."})
+		}
+	}
+	return notes
 }
 
 func (q PairQuotas) entities() []aclplan.QuotaEntity {

@@ -16,7 +16,8 @@ var losses = []sw.Kind{sw.AtRisk, sw.RiskUnknown, sw.AtRiskSinceOpening, sw.Stal
 	sw.PurgesThere, sw.Saves, sw.ACLsLost, sw.DeletesCopies, sw.IncompleteCopies, sw.DropsGroups, sw.HidesDeleted, sw.TablesIncomplete,
 	sw.GroupsUnsynced, sw.GroupsStay, sw.GroupsGoBack, sw.GroupsDoubtful, sw.GroupsBeyond, sw.TargetLacks,
 	sw.TargetLacksTopics, sw.MayTearOnTarget, sw.PassedInput, sw.GapBelowLag, sw.OpensAsOnTarget,
-	sw.LacksSinceSwitch, sw.ReusesOffsets, sw.TearsWithDiverged, sw.GivesUpOld, sw.GivesUpPurged, sw.ReplacesTail, sw.TailsAreSaved, sw.KeepsTails}
+	sw.LacksSinceSwitch, sw.ReusesOffsets, sw.TearsWithDiverged, sw.GivesUpOld, sw.GivesUpPurged, sw.ReplacesTail, sw.TailsAreSaved, sw.KeepsTails,
+	sw.SpareLacksSince}
 
 // earlyDuties are warnings that the operator must act on before the switch.
 var earlyDuties = []sw.Kind{sw.CannotFence, sw.CannotLock, sw.PositionsChange, sw.StreamsLoseState, sw.CommitsOwed}

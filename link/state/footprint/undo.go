@@ -126,6 +126,9 @@ func (u UndoTopic) Copy(atMs int64) *meta.StandbyCopy {
 	return c
 }
 
+// IsEqual reports whether a push had compared the copy, so that all its records are those of the live Kafka.
+func (u UndoTopic) IsEqual() bool { return u.Seam == nil && !u.Differs && !u.Incomplete }
+
 // uncompared returns the topic of an undo for a copy that no push has compared yet.
 func uncompared(c *meta.StandbyCopy) UndoTopic {
 	return UndoTopic{ID: c.Seam.TargetID, ACLs: c.Lock, Changed: c.Changed, Temporary: c.Temporary, Incomplete: true, Settled: !c.Unsettled,

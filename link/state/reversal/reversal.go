@@ -198,6 +198,19 @@ func Unmirrored(img *meta.Image, link *meta.Link) []string {
 	})
 }
 
+// Inherited lists those of them that an earlier hawser had copied to the standby. It leaves out the ones in their first copy, and the deleted ones.
+func Inherited(img *meta.Image, link *meta.Link) []string {
+	if link.Reversal != nil {
+		return nil
+	}
+	waiting := stored.OwnersOf(img, link.ID).Waiting
+	return slices.DeleteFunc(Unmirrored(img, link), func(name string) bool {
+		c := link.Pair.Copies[name]
+		isDeleted := slices.ContainsFunc(waiting, func(w meta.WaitingTopic) bool { return w.ID == c.Seam.TargetID })
+		return isDeleted || c.Unsettled || c.Seam.SourceID.IsZero()
+	})
+}
+
 // MovesHeldBack reports whether a reversal has yet to give a link some held-back records, or the topic that they belong to. link can be nil.
 func MovesHeldBack(img *meta.Image, link *meta.Link) bool {
 	if link == nil || link.Reversal == nil {

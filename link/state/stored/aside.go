@@ -134,12 +134,7 @@ func ACLsBefore(img *meta.Image, link kafka.TopicID) []aclplan.ACL {
 	if MassDeletion(img, link) == nil {
 		return nil
 	}
-	list := RemovedACLs(img, link, 0)
-	for _, a := range img.ACLs {
-		if a.Link == link {
-			list = append(list, PlanACL(a))
-		}
-	}
+	list := append(RemovedACLs(img, link, 0), SyncedACLs(img, link)...)
 	slices.SortFunc(list, deniesFirst)
 	return slices.Compact(list)
 }

@@ -1,6 +1,8 @@
 package stored
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -89,4 +91,12 @@ func (c Configs) Since(onStandby map[string]string, atMs int64) Configs {
 		c.Replaced = append([]meta.Replaced{{AtMs: atMs, Before: before}}, c.Replaced...)
 	}
 	return c
+}
+
+// Stranded lists the topics that only the standby of a pair has, because they were created while it was live.
+func Stranded(link *meta.Link) []string {
+	if link.Pair == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(link.Pair.Stranded))
 }

@@ -179,19 +179,49 @@ func ReplaceTail(img *meta.Image, topic *meta.Topic, nowMs int64) []meta.Change 
 	if old == nil || old.Overlap != nil || len(old.OnlyOnTarget) == 0 || !ReplacesTail(img, NewMirror(old, topic)) {
 		return nil
 	}
+	o := meta.Overlap{Why: "it has kept its last records from before an emergency", FoundMs: nowMs, Repaired: make([]kafka.Offset, topic.Partitions)}
+	for n := range topic.Partitions {
+		for _, kept := range KeptIn(old.OnlyOnTarget, n) {
+			o.Repaired[n] = max(o.Repaired[n], kept.To)
+		}
+	}
+	return replaceCopy(img, old, o)
+}
+
+// Why hawser replaces a copy without a plan. They are stored as meta.Overlap.Why.
+const (
+	KeepsDeletedKeys = "it has keys whose tombstones expired before hawser could copy them"
+	LacksExpired     = "the live Kafka has deleted so many records before hawser could copy them that a new copy costs less than their markers"
+)
+
+// MayRenewCopy reports whether hawser may replace the copy of a push for one of those reasons. It must not during a switch, or while the guard keeps
+// records that the new copy would lack. A first copy is never replaced, so that cannot repeat itself.
+func MayRenewCopy(img *meta.Image, p *meta.Push) bool {
+	m := img.Mirrors[p.Topic]
+	if m == nil || !PolicyOf(p).Final || StageOf(p) != pushplan.Copying || p.Error != "" || StepOf(img, m.Link).Open() {
+		return false
+	}
+	return !InFirstCopy(p) && m.Overlap == nil && m.Spared == nil && len(m.Halted) == 0
+}
+
+// RenewCopy returns the changes that begin that. Below the offsets common, the standby has only records of the live Kafka, so they need no repair.
+func RenewCopy(img *meta.Image, p *meta.Push, why string, common []kafka.Offset, nowMs int64) []meta.Change {
+	if !MayRenewCopy(img, p) {
+		return nil
+	}
+	return replaceCopy(img, img.Mirrors[p.Topic], meta.Overlap{Why: why, FoundMs: nowMs, From: common})
+}
+
+// replaceCopy returns the changes that store a confirmed overlap, and halt the push with its lock.
+func replaceCopy(img *meta.Image, old *meta.Mirror, o meta.Overlap) []meta.Change {
 	p := PushToStandby(img, old)
 	if !Running(p) || p.Error != "" {
 		return nil
 	}
 	rec, halted := *old, *p
-	rec.Overlap = &meta.Overlap{TargetID: p.Target.ID, Why: "it has kept its last records from before an emergency", FoundMs: nowMs, Confirmed: true,
-		Repaired: make([]kafka.Offset, topic.Partitions)}
-	for n := range topic.Partitions {
-		for _, kept := range KeptIn(old.OnlyOnTarget, n) {
-			rec.Overlap.Repaired[n] = max(rec.Overlap.Repaired[n], kept.To)
-		}
-	}
-	halted.Error, halted.ErrorText = string(mirror.TargetDiffers), "the standby gets a new copy of the topic, because "+rec.Overlap.Why
+	o.TargetID, o.Confirmed = p.Target.ID, true
+	rec.Overlap = &o
+	halted.Error, halted.ErrorText = string(mirror.TargetDiffers), "the standby gets a new copy of the topic, because "+o.Why
 	return []meta.Change{meta.PutMirror(&rec), meta.PutPush(&halted)}
 }
 

@@ -93,3 +93,14 @@ func OtherOfPair(img *meta.Image, link *meta.Link) *meta.Link {
 	}
 	return nil
 }
+
+// CodeRival is the finding that another standby of a pair's topics has become live.
+const CodeRival = "OTHER_STANDBY_LIVE"
+
+// KafkasOf returns the cluster IDs of a link, and of its target if it has one.
+func KafkasOf(img *meta.Image, link *meta.Link) []string {
+	if target := TargetOf(img, link.ID); target != nil {
+		return []string{link.RemoteClusterID, target.RemoteClusterID}
+	}
+	return []string{link.RemoteClusterID}
+}

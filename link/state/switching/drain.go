@@ -207,6 +207,9 @@ func (d *stepping) drain(terms meta.Terms) {
 	if !terms.Damaged && d.awaitsStandbyRecords(complete) { // transactions can wait for a damaged partition, so its last cut decides
 		return
 	}
+	if d.yieldsToRival() {
+		return
+	}
 	last := Action{Verb: SyncLast, Topics: complete, Incomplete: incomplete}
 	if terms.Damaged { // a dead coordinator must not use up the whole limit
 		last.Within = grace

@@ -30,6 +30,7 @@ const (
 	ProbeTarget   Verb = "probe-target"   // the same for the target
 	ListSource    Verb = "list-source"    // Missing, Coming, Taken
 	ListStandby   Verb = "list-standby"   // StandbyOwn
+	AskRivals     Verb = "ask-rivals"     // Rivals
 	AskTails      Verb = "ask-tails"      // Tails
 	AskAhead      Verb = "ask-ahead"      // Ahead, Doubts
 	Compare       Verb = "compare"        // Differences
@@ -63,10 +64,11 @@ const (
 
 // These actions change one of the clusters. Each can be repeated, and lists the topics that refuse it in Facts.Refused.
 const (
-	MirrorTopics   Verb = "mirror"      // by their names on the source
-	SyncBefore     Verb = "sync-before" // configs and group offsets
-	SyncLast       Verb = "sync-last"   // the same after AskEnds, and then a comparison of the records
-	FenceTopics    Verb = "fence"       // fills Fencing.Refusal
+	MirrorTopics   Verb = "mirror"         // by their names on the source
+	MirrorStandby  Verb = "mirror-standby" // copies of an earlier hawser, without the source. It fills Observed again
+	SyncBefore     Verb = "sync-before"    // configs and group offsets
+	SyncLast       Verb = "sync-last"      // the same after AskEnds, and then a comparison of the records
+	FenceTopics    Verb = "fence"          // fills Fencing.Refusal
 	LiftFences     Verb = "lift-fences"
 	ForgetFences   Verb = "forget-fences" // that have no ACL
 	MoveUncopied   Verb = "move-uncopied" // topics of the outage that a released source lacks
@@ -136,6 +138,7 @@ type Facts struct {
 	Missing, Coming []string
 	Taken           []string // topics that applications would mistake for those of the source
 	StandbyOwn      []string // topics that the second Kafka of a pair keeps for itself
+	Rivals          []string // a sentence for each other link that has closed topics of a pair on its source
 	Ahead           []offsetplan.GroupGap
 	Doubts          offsetplan.Doubts
 	Differences     promoteplan.Differences

@@ -57,12 +57,14 @@ func (d *deciding) switchPair() {
 		d.keepSource(rq)
 	case d.rebuiltStandby() != "":
 		d.block(Note{Kind: RebuiltIsNoStandby, Names: []string{d.rebuiltStandby()}, Text: d.Clusters.Target.ID, Clusters: d.Clusters})
+	case d.mirrorsInherited(&rq):
 	case hasOnlyCopies:
 		d.overtakeReversal(rq)
 	case d.released() && !slices.ContainsFunc(d.Topics, not(Topic.isHere)):
 		d.takeOverReleased(rq)
 	default:
 		d.failOver(rq)
+		d.reportInherited()
 	}
 }
 

@@ -45,10 +45,19 @@ func (f *failover) failOverPair(inOutage bool) {
 		f.begin(inOutage)
 		f.planUnfinishedReversal()
 		f.planClientsOfPair()
+		if f.Mode == api.Emergency {
+			f.warnOfRivals()
+			f.Warnings.about(MayKeepDeletedKeys, names(f.moving, f.mayKeepDeletedKeys))
+		}
 		if f.failed(PlanOpening) {
 			f.Warnings.add(Note{Kind: GapUnknown, Text: f.Results[PlanOpening].Text})
 		}
 	}
+}
+
+// mayKeepDeletedKeys reports whether a table has missed tombstones, and the standby has not got its new copy yet.
+func (s State) mayKeepDeletedKeys(t Topic) bool {
+	return stored.MayLackDeletions(t.Rec) || t.Rec.Overlap != nil && t.Rec.Overlap.Why == stored.KeepsDeletedKeys
 }
 
 // isInFirstCopy reports whether the standby has never had all records of a topic. It would open with half of its history, or after hours.
@@ -79,6 +88,7 @@ func (f *failover) planStandby() {
 		f.block(why)
 	}
 	f.planOwnTopics()
+	f.planRivals()
 }
 
 // awaitedRepair returns a note if the standby gets some topics only after a repair. No repair runs during a switch, so the switch must not wait.

@@ -16,6 +16,8 @@ var (
 	TearsWithClosed     = kind("", "Transactions that have also written to a topic that stays closed are incomplete until it opens: {{.List}}.")
 	TearsWithDiverged   = kind("", "The standby has got no records of some topics since they began to differ from the source. So a transaction that has used "+
 		"one of them can be incomplete, and a group can have passed input whose output is missing there: {{.List}}.")
+	MayKeepDeletedKeys = kind("DELETIONS_MAY_BE_MISSING", "The standby has missed tombstones, so keys that the source has deleted can be back in {{.List}}. "+
+		"No repair deletes them again.")
 	GapUnknown        = kind("", "Hawser cannot calculate the gap now, and tries again before the topics open. {{.Sentence}}")
 	OutputStaysClosed = kind("", "A group that writes to a topic that stays closed can have passed input whose output the target lacks: {{.List}}.")
 

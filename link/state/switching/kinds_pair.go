@@ -20,6 +20,8 @@ var (
 
 	StandbyFails = kind("TARGET_DOWN", "The link cannot use the standby{{.TargetLabel}}: {{.Sentence}} No failover is possible until it can. "+
 		"Hawser keeps trying.")
+	OnlyOldKafkaAnswers = kind("TARGET_DOWN", "This failover goes on when {{.TargetName}} is back. {{.SourceName}} answers, so you can make that Kafka "+
+		"live instead.")
 	StandbyMayBeLive      = kind("", "{{.Sentence}}")
 	LiveKafkaIsSilent     = kind("TARGET_DOWN", "The live Kafka{{.TargetLabel}} does not answer, and it has no standby.")
 	LiveKafkaRefusesLogin = kind("AUTHENTICATION_ERROR", "Hawser cannot log in to the live Kafka, so it can neither repair nor protect it: {{.Sentence}}")

@@ -14,6 +14,8 @@ var (
 	OverlapNeedsPartitions = kind("STANDBY_OVERLAP", "The standby has records of {{.Name}} in partitions that the live Kafka lacks, so no repair can "+
 		"deliver them, and the topic has no standby. Add those partitions on the live Kafka, as with 'kafka-topics.sh --alter --topic {{.Name}} "+
 		"--partitions {{.N}}', and then {{.Use `REPAIR`}}.")
+	TopicsAreStranded = kind("STANDBY_OVERLAP", "These topics were created on the standby while it was live, and the live Kafka lacks them: {{.List}}. "+
+		"A repair creates them there, and a second one delivers their records.")
 	OverlapNeedsChoice = kind("STANDBY_OVERLAP", "The standby gets its new copy of {{.List}} when you have chosen about the held-back records.")
 	OverlapIsSaved     = kind("STANDBY_OVERLAP", "The standby needs a new copy of {{.List}}. Hawser first saves the records that only the standby has."+
 		"{{if .Text}} That fails for now: {{.Sentence}}{{end}}")
@@ -30,6 +32,9 @@ func (j *judging) hasOverlap(t Topic) bool {
 // overlaps says what each of those topics waits for.
 func (j *judging) overlaps() {
 	img := j.link.Image
+	if !j.link.Step.Open() {
+		j.Errors.about(TopicsAreStranded, stored.Stranded(j.link.Link))
+	}
 	overlapping := those(j.topics, j.hasOverlap)
 	if len(overlapping) == 0 {
 		return
@@ -105,5 +110,8 @@ func (j *judging) keptOnOneKafka() {
 
 // pairAwaitsRepair reports whether a repair must confirm a new copy, or the reversal.
 func (j *judging) pairAwaitsRepair() bool {
-	return j.Errors.has(OverlapNeedsRepair) || stored.AwaitsRepair(j.link.Image, j.link.Link.ID) && j.sourceAnswers() && !j.Switching
+	if j.Errors.has(OverlapNeedsRepair) || j.Errors.has(TopicsAreStranded) {
+		return true
+	}
+	return stored.AwaitsRepair(j.link.Image, j.link.Link.ID) && j.sourceAnswers() && !j.Switching
 }

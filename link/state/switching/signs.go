@@ -104,6 +104,7 @@ var (
 	otherIsRebuilt   = blamed("another cluster answers at the address of the other Kafka", RebuiltAnswers)
 	fenceIsComing    = noted("hawser has yet to fence the source", NotFencedYet)
 	standbyFails     = blamed("hawser cannot use the Kafka that is the standby, or has become live", StandbyFails, LiveKafkaIsSilent)
+	onlySourceIsLeft = noted("the standby has died in that failover, and the old Kafka answers", OnlyOldKafkaAnswers)
 	liveIsSilent     = blamed("that Kafka has become live, and does not answer", LiveKafkaIsSilent)
 	liveRefusesLogin = blamed("that Kafka has become live, and refuses hawser's login", LiveKafkaRefusesLogin)
 	isReversing      = sign{"hawser is making the old Kafka the standby", (*judging).isReversing}

@@ -9,6 +9,8 @@ import (
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -37,7 +39,7 @@ func (j *judging) phaseOfPair() phase {
 		return failingOver
 	case s.Step.Open(), j.TopicsHere > 0:
 		return failedOver
-	case j.sourceIsDown() && (len(j.topics)+len(s.returnable(0)) > 0 || s.Link.Reversal != nil):
+	case j.sourceIsDown() && (len(j.topics)+len(s.returnable(0))+len(reversal.Inherited(s.Image, s.Link)) > 0 || s.Link.Reversal != nil):
 		return sourceDown
 	}
 	return standingBy
@@ -139,8 +141,12 @@ func (j *judging) pairIsDown() {
 func (j *judging) pairFailsOver() {
 	j.says(PairFailsOver, j.Progress.TopicsDone)
 	j.failoverWaits()
-	if j.standbyAnswers() {
+	endsAtMaxPause := j.link.Step == pushplan.StepFencing || j.link.Step == pushplan.StepPromoting
+	switch {
+	case j.standbyAnswers():
 		j.standbyCopies()
+	case j.sourceAnswers() && !endsAtMaxPause:
+		j.Warnings.say(OnlyOldKafkaAnswers)
 	}
 }
 

@@ -40,6 +40,7 @@ var verdicts = []verdict{
 
 	// A switch runs.
 	{when: all(isFailingOver, awaitsSource), next: obstacle.AcceptLoss},
+	{when: all(isFailingOver, onlySourceIsLeft), next: obstacle.FailBack},
 	{when: all(isReversing), state: api.NotProtected, next: noStep},
 	{when: all(isFailingOver), state: api.FailingOver},
 	{when: all(isReturning, hasMovedOn), next: noStep},

@@ -25,21 +25,11 @@ type OwnTopics struct {
 	AreEmpty bool
 }
 
-// OnlyOnStandby returns the selected topics of the standby that the live Kafka lacks, and those that both have. It leaves out hawser's copies, also
-// those of topics that the live Kafka has deleted.
-func (m Move) OnlyOnStandby(ctx context.Context) (only, ofBoth []string, _ error) {
-	there, err := m.To.Client.Topics(ctx, nil) // first, so that a new topic of both Kafkas is in the second list too
-	if err != nil {
-		return nil, nil, err
-	}
-	live, err := m.From.Client.Topics(ctx, nil)
-	if err != nil {
-		return nil, nil, fmt.Errorf("the source: %w", err)
-	}
-	isLive, isCopy := map[string]bool{}, map[string]bool{}
-	for _, t := range live {
-		isLive[t.Name] = true
-	}
+// Uncopied returns the selected topics of the standby, sorted. It leaves out hawser's copies, also those of topics that the live Kafka has deleted.
+// It does not ask the live Kafka.
+func (m Move) Uncopied(ctx context.Context) (names []string, _ error) {
+	there, err := m.To.Client.Topics(ctx, nil)
+	isCopy := map[string]bool{}
 	for _, p := range stored.PushesOver(m.Image, m.To.Link.ID) {
 		isCopy[p.Target.Name] = true
 	}
@@ -47,15 +37,36 @@ func (m Move) OnlyOnStandby(ctx context.Context) (only, ofBoth []string, _ error
 		isCopy[a.Name] = true
 	}
 	for _, t := range there {
-		switch {
-		case !m.mirrorsAutomatically(t), isCopy[t.Name], isListed(m.From.Link, t), kafka.IsInternal(t.Name), topicplan.Temporary(t.Name):
-		case isLive[t.Name]:
-			ofBoth = append(ofBoth, t.Name)
-		default:
-			only = append(only, t.Name)
+		isOfApplications := !kafka.IsInternal(t.Name) && !topicplan.Temporary(t.Name)
+		if isOfApplications && m.mirrorsAutomatically(t) && !isCopy[t.Name] && !isListed(m.From.Link, t) {
+			names = append(names, t.Name)
 		}
 	}
-	slices.Sort(only)
+	slices.Sort(names)
+	return names, err
+}
+
+// OnlyOnStandby divides those into the topics that the live Kafka lacks, and those that both have.
+func (m Move) OnlyOnStandby(ctx context.Context) (only, ofBoth []string, _ error) {
+	there, err := m.Uncopied(ctx) // first, so that a new topic of both Kafkas is in the second list too
+	if err != nil {
+		return nil, nil, err
+	}
+	live, err := m.From.Client.Topics(ctx, nil)
+	if err != nil {
+		return nil, nil, fmt.Errorf("the source: %w", err)
+	}
+	isLive := map[string]bool{}
+	for _, t := range live {
+		isLive[t.Name] = true
+	}
+	for _, name := range there {
+		if isLive[name] {
+			ofBoth = append(ofBoth, name)
+		} else {
+			only = append(only, name)
+		}
+	}
 	return only, ofBoth, nil
 }
 

@@ -35,6 +35,8 @@ type Side struct {
 	Link     *meta.Link
 	Settings settings.Settings
 	Client   source.Client
+	// IsSilent says that the Kafka does not answer. Only a takeover can do without it.
+	IsSilent bool
 }
 
 // Move is what a plan is about.

@@ -54,10 +54,10 @@ type Untrusted struct {
 func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
 	p := &Predecessor{}
 	var err error
-	if p.onStandby, err = undo.All(ctx, m.To.Client); err != nil {
+	if p.onStandby, err = m.To.undos(ctx); err != nil {
 		return nil, fmt.Errorf("the target: %w", err)
 	}
-	if p.onLive, err = undo.All(ctx, m.From.Client); err != nil {
+	if p.onLive, err = m.From.undos(ctx); err != nil {
 		return nil, fmt.Errorf("the source: %w", err)
 	}
 	links, err := m.earlierLinks(ctx, slices.Concat(p.onStandby, p.onLive))
@@ -105,11 +105,19 @@ func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
 	return p, p.forgetOpened(ctx, live)
 }
 
+func (s Side) undos(ctx context.Context) ([]undo.Undo, error) {
+	if s.IsSilent {
+		return nil, nil
+	}
+	return undo.All(ctx, s.Client)
+}
+
 // earlierLinks returns the links that have left some undos, and that the new link would replace.
 func (m Move) earlierLinks(ctx context.Context, list []undo.Undo) ([]footprint.EarlierLink, error) {
 	link := footprint.NewPair{Name: m.From.Link.Name, Source: m.From.Link.RemoteClusterID, Target: m.To.Link.RemoteClusterID,
 		Selects: func(topic string) bool { return m.mirrorsAutomatically(source.Topic{Name: topic}) }, InUse: stored.PairUndos(m.Image)}
-	if slices.ContainsFunc(list, func(u undo.Undo) bool { return u.Name != link.Name }) {
+	bothAnswer := !m.From.IsSilent && !m.To.IsSilent
+	if bothAnswer && slices.ContainsFunc(list, func(u undo.Undo) bool { return u.Name != link.Name }) {
 		_, ofBoth, err := m.OnlyOnStandby(ctx)
 		if err != nil {
 			return nil, err
@@ -140,7 +148,7 @@ func (m Move) obstacleOn(side Side, list []undo.Undo, links []footprint.EarlierL
 // forgetOpened ends the waiting deletions of the topics that a release has opened on the live Kafka, because applications may use those again.
 func (p *Predecessor) forgetOpened(ctx context.Context, live Side) error {
 	isOnLive := func(w meta.WaitingTopic) bool { return w.Kafka == live.Link.RemoteClusterID }
-	if p.Owners == nil || !slices.ContainsFunc(p.Owners.Waiting, isOnLive) {
+	if live.IsSilent || p.Owners == nil || !slices.ContainsFunc(p.Owners.Waiting, isOnLive) {
 		return nil
 	}
 	seen, err := live.Client.ACLs(ctx)
@@ -163,7 +171,7 @@ func (p *Predecessor) forgetOpened(ctx context.Context, live Side) error {
 // counts only if the old one cannot be used again.
 func (m Move) Succeed(ctx context.Context, p *Predecessor, id kafka.TopicID, newUndo string) (*meta.Pair, error) {
 	pair := &meta.Pair{ID: id, Undo: p.newest.Topic, Count: p.newest.Pair.Count + 1}
-	for _, side := range []Side{m.From, m.To} {
+	for _, side := range slices.DeleteFunc([]Side{m.From, m.To}, func(s Side) bool { return s.IsSilent }) {
 		wasReleased, err := undo.WasReleased(ctx, side.Client, pair.Undo)
 		if err != nil {
 			return nil, err

@@ -126,6 +126,22 @@ func (r *Runner) listStandby(ctx context.Context, job Job) error {
 	return r.Mirrors.ListStandby(ctx, job)
 }
 
+func (r *Runner) askRivals(ctx context.Context, job Job) error {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	return r.Mirrors.AskRivals(ctx, job)
+}
+
+func (r *Runner) mirrorStandby(ctx context.Context, job Job) (err error) {
+	if err := r.Mirrors.MirrorStandby(ctx, job); err != nil {
+		return err
+	}
+	if job.State, err = r.loop.read(nil); err != nil {
+		return err
+	}
+	return r.observe(ctx, job)
+}
+
 func (r *Runner) changeStates(ctx context.Context, job Job) error {
 	return r.Mirrors.ChangeStates(ctx, job)
 }

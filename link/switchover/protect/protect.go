@@ -60,6 +60,10 @@ type Mirrors interface {
 	ReplaceTails(ctx context.Context, job Job) error
 	// ListStandby carries out that action.
 	ListStandby(ctx context.Context, job Job) error
+	// AskRivals carries out that action.
+	AskRivals(ctx context.Context, job Job) error
+	// MirrorStandby carries out that action.
+	MirrorStandby(ctx context.Context, job Job) error
 	// CountStranded carries out that action.
 	CountStranded(ctx context.Context, job Job) error
 	// ProbeTarget returns an error unless the target answers.
@@ -220,10 +224,12 @@ var actions = map[switching.Verb]func(*Runner, context.Context, Job) error{
 	switching.ForgetFences:     (*Runner).forgetFences,
 	switching.MoveUncopied:     (*Runner).moveUncopied,
 	switching.MirrorTopics:     (*Runner).mirrorTopics,
+	switching.MirrorStandby:    (*Runner).mirrorStandby,
 	switching.SyncBefore:       (*Runner).syncBefore,
 	switching.SyncLast:         (*Runner).syncLast,
 	switching.PlanCut:          (*Runner).planCut,
 	switching.ListStandby:      (*Runner).listStandby,
+	switching.AskRivals:        (*Runner).askRivals,
 	switching.AskStandby:       (*Runner).askStandby,
 	switching.PlanOpening:      func(r *Runner, ctx context.Context, job Job) error { return r.Mirrors.PlanOpening(ctx, job) },
 	switching.AskReturning:     (*Runner).askReturning,

@@ -47,6 +47,9 @@ func nextPair(old *meta.Pair, how Replacement, ids newIDs, newUndo string) *meta
 	next := &meta.Pair{ID: ids.pair, Undo: newUndo}
 	if old != nil {
 		next.ID, next.Undo, next.Count = old.ID, old.Undo, old.Count
+		if !how.Turns && how.Rebuilt == "" {
+			next.Stranded = old.Stranded
+		}
 		next.Overtook = old.Switched != how.Turns || old.Overtook && !old.Switched
 	}
 	if old == nil || !old.Switched || !how.Turns {

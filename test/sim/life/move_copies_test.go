@@ -27,11 +27,13 @@ func copyVerbs(w *world) {
 		})
 	})
 	w.verbs["target fillers"] = func([]string) (string, error) { return fmt.Sprint(fillers.Load()), nil }
-	w.act("kafka leap", func(args []string) { // P OFFSET: as if it had got and deleted all records up to there
-		p, to := w.kafka.Partition(w.partition(args[0])), kafka.Offset(w.number(args, 1))
+	leap := func(k *stubtest.Cluster, args []string) { // P OFFSET: as if it had got and deleted all records up to there
+		p, to := k.Partition(w.partition(args[0])), kafka.Offset(w.number(args, 1))
 		p.Append(stubtest.Build(to, 0, 1, "last"))
 		p.Trim(to)
-	})
+	}
+	w.act("kafka leap", func(args []string) { leap(w.kafka, args) })
+	w.act("target leap", func(args []string) { leap(w.target.Load().Cluster, args) })
 	w.act("target trim", func(args []string) {
 		w.target.Load().Partition(w.partition(args[0])).Trim(kafka.Offset(w.number(args, 1)))
 	})
