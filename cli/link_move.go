@@ -23,6 +23,7 @@ type moveFlags struct {
 // planFlags say how the plan of a move is shown and confirmed.
 type planFlags struct {
 	yes, steps bool
+	replaces   bool // the user agrees to MovePlan.ForeignCopies
 	ofStandby  bool // the link has that purpose, so it is no move
 }
 
@@ -30,6 +31,8 @@ func (f *moveFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVar(&f.configs, "target-config", nil, "like --config, for the target of a link that also has a source: `key=value` or a "+
 		"client properties file with its login")
 	cmd.Flags().StringArrayVar(&f.files, "target-config-file", nil, "properties `file` with such configs")
+	cmd.Flags().BoolVar(&f.replaces, "replace-copies", false, "delete the topics that MirrorMaker has copied to the standby under the same names, "+
+		"and copy them again")
 	f.planFlags.bind(cmd)
 }
 
@@ -87,6 +90,9 @@ func (a *app) agreeToNewMove(ctx context.Context, c *client.Client, link *client
 	if link.ValidateOnly { // otherwise, the creation prints them
 		preview.Move.Warnings = append(preview.Move.Warnings, preview.Warnings...)
 	}
+	if f.replaces {
+		link.Body.ReplaceCopies = preview.Move.ForeignCopies
+	}
 	return a.agreeToMove(ctx, *preview.Move, link.ValidateOnly, f)
 }
 
@@ -122,6 +128,9 @@ func (a *app) agreeToMove(ctx context.Context, p api.MovePlan, dryRun bool, f pl
 		question = "To create the standby, type yes: "
 	}
 	switch {
+	case len(p.ForeignCopies) > 0 && !f.replaces && !dryRun:
+		return false, errors.New("nothing was changed. To replace those topics on the standby, add --replace-copies. If the standby needs " +
+			"them, leave them out with --auto-mirror")
 	case dryRun || f.yes:
 		return !dryRun, nil
 	case !isTerminal(a.in()):

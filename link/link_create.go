@@ -47,7 +47,7 @@ func (ls *Links) Create(ctx context.Context, spec CreateSpec) (Info, error) {
 		return Info{}, err
 	}
 	if stored.IsPair(made.rec) && (spec.Validate || spec.PlanMove) {
-		if img, all, err = ls.preparePair(ctx, img, all); err != nil {
+		if img, all, err = ls.preparePair(ctx, img, spec, all); err != nil {
 			return Info{}, err
 		}
 	}
@@ -104,6 +104,8 @@ type newLink struct {
 	replaces *meta.Link
 	// silent is set if the link takes a pair over, although one of its Kafkas does not answer.
 	silent *silentKafka
+	// foreign has the topics that a new pair replaces on its standby.
+	foreign preview.ForeignCopies
 }
 
 // draftBoth returns the link of a command, and then its target if it has one.
@@ -192,6 +194,7 @@ func (ls *Links) preview(ctx context.Context, img *meta.Image, spec CreateSpec, 
 		info.Move = new(preview.PlanWithoutLive(made.rec, img.Links[img.LinkIDs[stored.TargetName(made.rec)]]))
 	} else if name := stored.TargetName(made.rec); name != "" && spec.PlanMove {
 		p, err := ls.planMove(ctx, img, made.rec, img.Links[img.LinkIDs[name]])
+		made.foreign.AddTo(&p)
 		p.Warnings = append(made.Unmatched, p.Warnings...)
 		info.Move = &p
 		return info, err
@@ -225,7 +228,7 @@ func (ls *Links) storeNew(ctx context.Context, all []*newLink) error {
 	for _, one := range all {
 		ls.env.Events.Emit(event.LinkCreated{Link: one.rec.Name, ID: one.rec.ID.String(), Mode: settings.ModeOf(one.rec.Configs),
 			RemoteClusterID: one.rec.RemoteClusterID})
-		if one.rec.Pair != nil && ls.env.Audit != nil { // only a successor begins with that record
+		if one.rec.Pair != nil && one.rec.Pair.Count > 0 && ls.env.Audit != nil { // only a successor begins with a count
 			ls.env.Audit(event.AuditEntry{Verb: "standby-taken-over", Link: one.rec.Name})
 		}
 	}

@@ -101,7 +101,7 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 //
 // A YAML file, Terraform and the operator create the link to the target first. A takeover can give that link the connection to the other Kafka, but
 // a stored link never gets another cluster. So a new link with the same name takes its place.
-func (ls *Links) preparePair(ctx context.Context, img *meta.Image, all []*newLink) (*meta.Image, []*newLink, error) {
+func (ls *Links) preparePair(ctx context.Context, img *meta.Image, spec CreateSpec, all []*newLink) (*meta.Image, []*newLink, error) {
 	made := all[0]
 	target, err := ls.succeed(ctx, img, made)
 	if err != nil {
@@ -128,7 +128,35 @@ func (ls *Links) preparePair(ctx context.Context, img *meta.Image, all []*newLin
 	if err != nil {
 		return nil, nil, failure.OfSource("read the topics of the standby", err)
 	}
+	if made.rec.Pair == nil && len(own.OfBoth) > 0 && len(own.OfBoth) == len(own.Topics) {
+		return img, all, ls.replaceForeign(ctx, img, spec, made, own)
+	}
+	if made.rec.Pair == nil { // the next try shows the plan for those
+		own.Topics = slices.DeleteFunc(own.Topics, func(name string) bool { return slices.Contains(own.OfBoth, name) })
+	}
 	return img, all, refuseOwnTopics("created", own, made.rec.Pair != nil)
+}
+
+// replaceForeign lets a new pair replace the topics that another replicator has copied to its standby. A plan needs no consent for that.
+func (ls *Links) replaceForeign(ctx context.Context, img *meta.Image, spec CreateSpec, made *newLink, own preview.OwnTopics) error {
+	isPlan := spec.ValidateOnly && spec.PlanMove
+	if !isPlan && slices.ContainsFunc(own.OfBoth, func(name string) bool { return !slices.Contains(spec.ReplaceCopies, name) }) {
+		return refuseOwnTopics("created", own, false)
+	}
+	target := img.Links[img.LinkIDs[stored.TargetName(made.rec)]]
+	err := ls.withBothKafkas(ctx, img, made.rec, target, func(ctx context.Context, both preview.Move) (err error) {
+		made.foreign, err = both.ForeignCopies(ctx, own.OfBoth)
+		return err
+	})
+	if err != nil {
+		return failure.OfSource("read the topics of the standby", err)
+	}
+	if growing := made.foreign.Growing(); len(growing) > 0 && !isPlan {
+		return &Error{Kind: BadRequest, Text: "The link was not created, because somebody still writes to these topics on the standby: " + some(growing) + ".",
+			Hint: "If that is MirrorMaker, stop it. If it is an application, leave the topics out with --auto-mirror."}
+	}
+	made.rec.Pair = &meta.Pair{ID: ls.broker.NewID(), Undo: fence.UndoName(ls.broker.NewID()), Copies: made.foreign.Entries(made.rec.CreatedMs)}
+	return nil
 }
 
 // checkUnused refuses a takeover over a link that has written to its Kafka, because the new link would not know what that one has left there.

@@ -56,6 +56,7 @@ func createLink(c *call) error {
 		return err
 	}
 	spec := link.CreateSpec{Name: name, RemoteClusterID: remote, LinkID: rq.ClusterLinkID, Configs: configs, Validate: validate, ValidateOnly: validateOnly}
+	spec.ReplaceCopies = rq.ReplaceCopies
 	if rq.Target != nil {
 		spec.Target = &link.CreateSpec{RemoteClusterID: rq.Target.ClusterID}
 		if spec.Target.Configs, err = settings(rq.Target.Configs); err != nil {

@@ -1955,6 +1955,7 @@ components:
           properties:
             cluster_id: {type: string}
             configs: {type: array, items: {$ref: '#/components/schemas/ConfigData'}}
+        replace_copies: {type: array, items: {type: string}, description: 'hawser only. The foreign_copies of the plan, which hawser may delete on the standby'}
     ClusterOfLink:
       type: string
       description: hawser only, and only for a link with a target. live_on is where the producers of a topic belong, and copy_on gets a copy
@@ -2024,6 +2025,7 @@ components:
         target_bytes: {type: integer, format: int64, description: What each replica on the target stores afterwards}
         filler_bytes: {type: integer, format: int64, description: What fillers add to that until Kafka removes them}
         marked: {type: array, items: {type: string}, description: Topics that get transaction markers}
+        foreign_copies: {type: array, items: {type: string}, description: 'Topics that a standby has from another replicator. To replace them, name them in replace_copies'}
         acknowledgements: {type: array, items: {type: string}, description: 'Findings that the plan shows. To confirm them, add them to check.acknowledged'}
         translated: {type: array, items: {type: string}, description: Topics that get other offsets}
         refused: {type: array, items: {type: string}, description: Topics that would stop}

@@ -20,6 +20,8 @@ type CreateLinkRequest struct {
 	Configs              []ConfigData `json:"configs"`
 	// Target makes the link a migration to another Kafka.
 	Target *NewTarget `json:"target,omitempty"`
+	// ReplaceCopies names the topics that hawser may delete on a standby, as in MovePlan.ForeignCopies.
+	ReplaceCopies []string `json:"replace_copies,omitempty"`
 }
 
 // Link is a cluster link. Tasks is set only if the request asks for it.

@@ -22,6 +22,8 @@ type MovePlan struct {
 	FillerBytes int64 `json:"filler_bytes"`
 	// Marked has the topics that get transaction markers.
 	Marked []string `json:"marked,omitempty"`
+	// ForeignCopies has the topics that a standby has from another replicator, with the same names. The link needs the consent to replace them.
+	ForeignCopies []string `json:"foreign_copies,omitempty"`
 	// Acknowledgements are findings that the plan shows. A client adds them to check.acknowledged when its user confirms the plan.
 	Acknowledgements []string `json:"acknowledgements,omitempty"`
 	// Translated has the topics that get other offsets, and Refused those that would stop.

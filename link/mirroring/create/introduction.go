@@ -36,6 +36,8 @@ type LinkSpec struct {
 	PlanMove        bool // with both of those, into Info.Move
 	// Target is a link with the mode PUSH that is created with this one, as its target. Only its cluster ID and configs count. It can be nil.
 	Target *LinkSpec
+	// ReplaceCopies has the topics that a new pair may delete on its standby, because another replicator has copied them there.
+	ReplaceCopies []string
 }
 
 // Agreed is what the two clusters of a new link agree on.

@@ -72,7 +72,7 @@ func (a *assessment) missedBefore() []meta.MissedOffsets {
 		copy(list, a.old.Merged().Missed)
 	}
 	for p, s := range a.facts.Parts {
-		if a.wasReadable() {
+		if a.wasReadable() && len(a.old.Parts) > 0 { // a run that has never written does not say where the target ended
 			list[p].Count += int64(max(s.Start-max(list[p].Below, stored.PartOf(a.old, int32(p)).Local), 0))
 		} else if a.rec.Merge.Continued {
 			list[p].Count = int64(max(s.Start-s.Target.End, 0))

@@ -72,7 +72,8 @@ func IsBuffer(img *meta.Image, rec *meta.Mirror) bool {
 		return false
 	}
 	if c := CopyOn(link, rec.SourceTopic); c != nil {
-		return IsCopyOf(c, rec.SourceTopicID)
+		hasOtherOffsets := c.Overlap != nil && c.Overlap.Why == IsForeignCopy
+		return IsCopyOf(c, rec.SourceTopicID) && !hasOtherOffsets
 	}
 	target := TargetOf(img, rec.Link)
 	return target != nil && ContinuesStandby(img.Pushes[meta.PushID(target.ID, rec.Topic)])

@@ -194,6 +194,9 @@ const (
 	LacksExpired     = "the live Kafka has deleted so many records before hawser could copy them that a new copy costs less than their markers"
 )
 
+// IsForeignCopy is meta.Overlap.Why for a topic that the creation of its link has found on the standby, and may replace.
+const IsForeignCopy = "another replicator has written it, with other offsets"
+
 // MayRenewCopy reports whether hawser may replace the copy of a push for one of those reasons. It must not during a switch, or while the guard keeps
 // records that the new copy would lack. A first copy is never replaced, so that cannot repeat itself.
 func MayRenewCopy(img *meta.Image, p *meta.Push) bool {

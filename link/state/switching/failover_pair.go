@@ -47,6 +47,7 @@ func (f *failover) failOverPair(inOutage bool) {
 		f.planClientsOfPair()
 		if f.Mode == api.Emergency {
 			f.warnOfRivals()
+			f.Warnings.about(OpensForeignCopy, names(f.moving, Topic.hasForeignCopy))
 			f.Warnings.about(MayKeepDeletedKeys, names(f.moving, f.mayKeepDeletedKeys))
 		}
 		if f.failed(PlanOpening) {

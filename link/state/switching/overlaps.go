@@ -21,12 +21,20 @@ var (
 		"{{if .Text}} That fails for now: {{.Sentence}}{{end}}")
 	OverlapIsCopied = kind("STANDBY_OVERLAP", "Hawser mirrors {{.List}} from the beginning, and then replaces the standby's copy."+
 		"{{if .Text}} That waits: {{.Sentence}}{{end}}")
+	ForeignCopyStays = kind("STANDBY_OVERLAP", "The standby still has the old copies of {{.List}}, which get no new records. Hawser replaces each "+
+		"when it has mirrored the whole topic. An emergency before that opens the old copy, and its groups may read it from the beginning.")
+	OpensForeignCopy = kind("STANDBY_OVERLAP", "These topics open with the old copies of another replicator, which lack all records since the link was "+
+		"created, and get no gap: {{.List}}. Their groups may read them from the beginning, and the repair offers all records of the source again.")
 	KeptOnOneKafka = kind("RECORDS_KEPT", "Since a switch, only {{if .Yes}}the live Kafka{{else}}the standby{{end}} has up to {{.Number `record`}} of "+
 		"{{.List}} at their offsets. The other Kafka has only those that a repair has delivered. This warning ends when retention has deleted the records.")
 )
 
 func (j *judging) hasOverlap(t Topic) bool {
 	return t.mirrors() && stored.OverlapOf(j.link.Image, t.Rec) != nil
+}
+
+func (t Topic) hasForeignCopy() bool {
+	return t.Rec.Overlap != nil && t.Rec.Overlap.Why == stored.IsForeignCopy
 }
 
 // overlaps says what each of those topics waits for.
@@ -55,6 +63,8 @@ func (j *judging) overlaps() {
 			k, text = OverlapNeedsRepair, o.Why
 		case step == stored.OverlapChoosing:
 			k, text = OverlapNeedsChoice, ""
+		case t.hasForeignCopy() && text == "":
+			k = ForeignCopyStays
 		case t.Rec.Seam != nil && t.Rec.Spared != nil:
 			text = "hawser keeps records of the topic that the live Kafka has purged. 'hawser link follow --topics' gives them up"
 		}
@@ -80,7 +90,7 @@ func partitionsForRepair(img *meta.Image, t Topic, asides []stored.Aside) (n int
 
 // overlapEndsAlone reports whether a note is about a new copy that needs no command, and that nothing holds up.
 func overlapEndsAlone(n Note) bool {
-	return (n.Kind == OverlapIsSaved || n.Kind == OverlapIsCopied) && n.Text == ""
+	return (n.Kind == OverlapIsSaved || n.Kind == OverlapIsCopied || n.Kind == ForeignCopyStays) && n.Text == ""
 }
 
 // getsNewCopy reports whether the errors have such a note about a topic.

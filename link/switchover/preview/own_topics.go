@@ -21,6 +21,8 @@ import (
 type OwnTopics struct {
 	Topics []string
 	Groups []string // that have offsets for them
+	// OfBoth has those of Topics that the live Kafka has too, and that no link keeps. They may be the copies of another replicator.
+	OfBoth []string
 	// AreEmpty says that hawser has seen that none of the topics has ever had a record.
 	AreEmpty bool
 }
@@ -93,10 +95,15 @@ func (m Move) OwnTopics(ctx context.Context, before *settings.Settings) (own Own
 	if len(own.Topics) == 0 {
 		return own, nil
 	}
+	ofBoth = slices.DeleteFunc(ofBoth, func(name string) bool { return !slices.Contains(written, name) })
+	if own.OfBoth, err = m.notOfAnyLink(ctx, ofBoth); err != nil {
+		return own, err
+	}
 	own.AreEmpty = len(written)+len(unread) == 0
-	groups, _ := m.To.Client.Groups(ctx) // they only complete the advice
+	groups, _ := m.To.Client.Groups(ctx)   // they only complete the advice
+	onLive, _ := m.From.Client.Groups(ctx) // MirrorMaker gives those offsets for its copies, and the link must still sync them
 	groups = slices.DeleteFunc(groups, func(name string) bool {
-		return topicplan.ServiceGroup(name) || !m.From.Settings.Offsets.Filters.MatchLocal(name)
+		return slices.Contains(onLive, name) || topicplan.ServiceGroup(name) || !m.From.Settings.Offsets.Filters.MatchLocal(name)
 	})
 	if len(groups) > 0 {
 		offsets, _ := m.To.Client.GroupOffsets(ctx, groups, own.Topics)
@@ -104,6 +111,21 @@ func (m Move) OwnTopics(ctx context.Context, before *settings.Settings) (own Own
 		slices.Sort(own.Groups)
 	}
 	return own, nil
+}
+
+// notOfAnyLink leaves out the topics of the standby that a link of this or another hawser has copied there.
+func (m Move) notOfAnyLink(ctx context.Context, names []string) ([]string, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	undos, err := m.To.undos(ctx)
+	for _, u := range undos {
+		names = slices.DeleteFunc(names, func(name string) bool {
+			_, isListed := u.Topics[name]
+			return isListed
+		})
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return stored.Taken(m.Image, name) != "" }), err
 }
 
 // everWritten returns the topics that have got records, and apart from them those that hawser may not read. The plan refuses those with their own

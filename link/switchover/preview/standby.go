@@ -29,7 +29,7 @@ func (m Move) addStandby(ctx context.Context, w moveWords, p *api.MovePlan) {
 	if !w.set.AutoCreate.Enabled {
 		p.Summary += " That is all that the source has. Only the topics that you mirror are protected."
 	}
-	if link.Pair != nil && m.Image.Links[link.ID] == nil {
+	if link.Pair != nil && link.Pair.Count > 0 && m.Image.Links[link.ID] == nil {
 		p.Overview = slices.Insert(p.Overview, 0, line("Take over", "from an earlier hawser, which changes nothing from then on. Its undo says that %s "+
 			"is live. Hawser continues the copies on %s at their ends, with their locks: %s.", cmp.Or(w.from.Label(), "the source"),
 			cmp.Or(w.to.Label(), "the target"), explain.Count(m.countContinued(ctx), "topic")))

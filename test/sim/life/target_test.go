@@ -159,6 +159,10 @@ func targetVerbs(w *world) {
 	shows("commit", func(k *target, args []string) (any, error) {
 		return "", k.Commit(cmp.Or(pairs(args)["--user"], app), args[1], w.partition(args[0]), kafka.Offset(w.number(args, 2)))
 	})
+	does("keeps-writing", func(k *target, args []string) { // P: a record each second, also during commands
+		tp := w.partition(args[0])
+		w.t.Cleanup(w.repeat(time.Second, func() { _, _ = k.Write(app, tp, batch.Record{Timestamp: time.Now().UnixMilli(), Value: []byte("x")}) }))
+	})
 	shows("write", func(k *target, args []string) (any, error) {
 		key, value, hasValue := strings.Cut(args[1], "=")
 		record := batch.Record{Timestamp: time.Now().UnixMilli(), Key: []byte(key)}
