@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/check/readiness"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/moveplan"
@@ -66,4 +67,19 @@ func (r *runner) offsetsOnSource(ctx context.Context, bySpec map[int64][]kafka.T
 		}
 	}
 	return offsets
+}
+
+// LackingOnStandby implements push.Link.
+func (l pushingLink) LackingOnStandby() (topics []string) {
+	pair := l.runner.ls.runner(l.Settings().Push.Move)
+	if pair == nil {
+		return nil
+	}
+	last, _ := pair.checker.Last()
+	for _, f := range last.Findings {
+		if f.Code == moveplan.RecordsNotCopied && f.Severity == readiness.Error {
+			topics = append(topics, f.Subject)
+		}
+	}
+	return topics
 }

@@ -344,6 +344,8 @@ type Mirror struct {
 	Promoted bool `json:"promoted,omitempty"`
 	// NoFence says that the last promotion was asked not to fence the source. It needs Level.
 	NoFence bool `json:"no_fence,omitempty"`
+	// Undone says when hawser has last undone each kind of change on the standby of a pair, in Unix ms. It needs Level.
+	Undone map[string]int64 `json:"undone,omitempty"`
 	// Move is nil unless the link had a target when the topic stopped.
 	Move *Move `json:"move,omitempty"`
 	// UnfencedMs is the Unix time in ms at which a release of this single topic was found. It counts until the state changes.

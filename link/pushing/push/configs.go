@@ -387,7 +387,9 @@ func (r *shaper) syncConfigs(ctx context.Context, target source.Target, jobs []*
 	})
 	r.withholdUnconfirmed(ctx, jobs, found, changes)
 	sent := map[string]map[string]*string{}
-	for _, name := range targetNames(jobs) {
+	for _, j := range jobs {
+		name := j.Target.Name
+		r.noteUndoneRetention(ctx, j, found[name], changes[name])
 		if len(changes[name]) > 0 {
 			sent[name] = changes[name]
 		}

@@ -14,13 +14,16 @@ import (
 
 // renewCopies stores those decisions. After an error, the next step tries again.
 func (r *Runner) renewCopies(ctx context.Context) {
-	img := r.broker.Metadata.Image()
+	img, lacking := r.broker.Metadata.Image(), r.link.LackingOnStandby()
 	for _, rec := range stored.PushesOver(img, r.id) {
 		if img.Topics[rec.Topic] == nil || !stored.MayRenewCopy(img, rec) {
 			continue
 		}
 		j := r.jobOf(img, rec)
 		why, common := j.whyRenew()
+		if why == "" && r.hasLostHistory(ctx, img, j, lacking) {
+			why = stored.LacksHistory
+		}
 		if why == "" {
 			continue
 		}

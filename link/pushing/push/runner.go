@@ -67,6 +67,8 @@ type Link interface {
 	RewinderOf(link kafka.TopicID) *rewind.Rewinder
 	// WereDeletedOver is guard.Guard.WereDeleted for the source of another link.
 	WereDeletedOver(ctx context.Context, link kafka.TopicID, lacking int) bool
+	// LackingOnStandby returns the topics whose old records the standby of a pair lacks, as far as the last check of the pair has found.
+	LackingOnStandby() []string
 	// HasAgent reports whether an agent can write the copies now.
 	HasAgent() bool
 	// Wake makes the link read what is stored.

@@ -113,7 +113,11 @@ type live struct {
 	refused      map[string]string // the configs of a move that the target does not accept
 	notes        []string          // for the warnings at the end
 	keptConfigs  []string          // pair_configs.go: those in which the first Kafka of a pair does not follow the live one
-	takenByLive  moveplan.Taken
+
+	// pair_undone.go
+	retentions        retentions
+	lacksHistorySince time.Time
+	takenByLive       moveplan.Taken
 
 	// Groups (carried.go, move_groups.go, members.go).
 	committedAt  time.Time // when their offsets were last copied

@@ -2,6 +2,7 @@ package stored
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/configplan"
@@ -192,6 +193,7 @@ func ReplaceTail(img *meta.Image, topic *meta.Topic, nowMs int64) []meta.Change 
 const (
 	KeepsDeletedKeys = "it has keys whose tombstones expired before hawser could copy them"
 	LacksExpired     = "the live Kafka has deleted so many records before hawser could copy them that a new copy costs less than their markers"
+	LacksHistory     = "it has lost old records that the live Kafka keeps"
 )
 
 // IsForeignCopy is meta.Overlap.Why for a topic that the creation of its link has found on the standby, and may replace.
@@ -212,7 +214,11 @@ func RenewCopy(img *meta.Image, p *meta.Push, why string, common []kafka.Offset,
 	if !MayRenewCopy(img, p) {
 		return nil
 	}
-	return replaceCopy(img, img.Mirrors[p.Topic], meta.Overlap{Why: why, FoundMs: nowMs, From: common})
+	m := *img.Mirrors[p.Topic]
+	if why == LacksHistory {
+		NoteUndone(&m, UndonePurge, time.UnixMilli(nowMs))
+	}
+	return replaceCopy(img, &m, meta.Overlap{Why: why, FoundMs: nowMs, From: common})
 }
 
 // replaceCopy returns the changes that store a confirmed overlap, and halt the push with its lock.

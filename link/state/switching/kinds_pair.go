@@ -27,7 +27,11 @@ var (
 	LiveKafkaRefusesLogin = kind("AUTHENTICATION_ERROR", "Hawser cannot log in to the live Kafka, so it can neither repair nor protect it: {{.Sentence}}")
 	StandbyLacksACLs      = kind("TARGET_PROBLEM", "The ACLs cannot be copied to the standby, so applications could be refused there: {{.Sentence}}")
 	StandbyIsUnlocked     = kind("STANDBY_UNLOCKED", "Hawser cannot lock a topic on the standby, so producers may be able to write to it. {{.Sentence}}")
-	SampleDiffers         = kind("STANDBY_DIFFERS", "A sample of old records differs in topic {{.Name}}: {{.Text}}. If the live Kafka is right, delete the topic "+
+	PurgeIsUndone         = kind("UNDONE_ON_STANDBY", "The standby had lost old records of {{.List}}, so hawser has copied such a topic again. If a topic "+
+		"needs no standby, exclude it in --auto-mirror of 'hawser link update', and then delete its mirror topic.")
+	RetentionIsUndone = kind("UNDONE_ON_STANDBY", "Somebody has shortened the retention of {{.List}} on the standby, and hawser has set it back. "+
+		"Change it on the live Kafka instead.")
+	SampleDiffers = kind("STANDBY_DIFFERS", "A sample of old records differs in topic {{.Name}}: {{.Text}}. If the live Kafka is right, delete the topic "+
 		"on the standby, so that hawser copies it again.")
 	StandbyInUse = kind("STANDBY_IN_USE", "These groups have members on the standby: {{.List}}. Those get each record a second time, and keep the "+
 		"group's offsets from being copied. Stop them, or give them the address of the live Kafka.")

@@ -80,6 +80,7 @@ func (j *judging) collectOfPair() {
 	j.repairs()
 	j.keptOnOneKafka()
 	j.unselected()
+	j.undoneOnStandby()
 	j.oldKafkaIsBack()
 	j.rebuiltKafka()
 	j.movedOn()
@@ -87,6 +88,15 @@ func (j *judging) collectOfPair() {
 	j.lacksProtection()
 	j.wayHome()
 	j.LinkStatus.Standby.Behind = j.rowsBehind()
+}
+
+// undoneOnStandby tells whoever has freed the disk of the standby why it is full again.
+func (j *judging) undoneOnStandby() {
+	topics := func(kind string) []string {
+		return names(j.topics, func(t Topic) bool { return t.mirrors() && stored.HasUndone(t.Rec, kind, j.link.Now) })
+	}
+	j.Warnings.about(PurgeIsUndone, topics(stored.UndonePurge))
+	j.Warnings.about(RetentionIsUndone, topics(stored.UndoneRetention))
 }
 
 // unselected names the topics that have no standby while the link is reversed.
