@@ -31,6 +31,7 @@ type pairWatch struct {
 	inUse            []string
 	// These are results of preparedSince: of the last switch that has removed members, and of the last one that has found some afterwards.
 	removedMs, stayedMs int64
+	firstPointMs        int64 // when the standby first got the offsets of a point from this broker, or 0
 	sample              api.Sample
 }
 

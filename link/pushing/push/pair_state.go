@@ -57,6 +57,7 @@ func (r *Runner) standingOf(img *meta.Image, infos []Info) *moveplan.Standing {
 			if l.notLocked != "" && !stored.AwaitsCommand(rec) {
 				s.Unlocked[info.Topic] = l.notLocked
 			}
+			wait.LacksGroups = r.awaitsFirstPoint(rec, l)
 			wait.OpenFor = l.shown.openFor()
 			wait.TooManyCommits = info.isTooSlowByItself() && l.shown.hasMarkers()
 			wait.AgentHelps = wait.TooManyCommits && len(info.Remedies) > 0

@@ -54,7 +54,7 @@ func (r *standby) syncPoint(ctx context.Context, target source.Target) {
 		return
 	}
 	var err error
-	if s.next == nil && r.broker.Now().Sub(s.takenAt) >= min(r.pointedGroups().Period, pointEvery) {
+	if s.next == nil && r.broker.Now().Sub(s.takenAt) >= r.timeBetweenPoints(jobs) {
 		s.takenAt = r.broker.Now()
 		if isPair {
 			s.next = r.pointOfCut(jobs)
@@ -78,6 +78,22 @@ func (r *standby) syncPoint(ctx context.Context, target source.Target) {
 	for i := 0; i < len(jobs) && err != nil; i++ {
 		jobs[i].live.syncProblem = groupsProblem(err)
 	}
+}
+
+func (r *standby) timeBetweenPoints(jobs []*job) time.Duration {
+	every := min(r.pointedGroups().Period, pointEvery)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if slices.ContainsFunc(jobs, func(j *job) bool { return r.awaitsFirstPoint(j.Push, j.live) }) {
+		return min(every, time.Second)
+	}
+	return every
+}
+
+// awaitsFirstPoint reports whether a new copy on a running standby has not got the offsets of its groups yet. It needs tracker.mu.
+func (r *tracker) awaitsFirstPoint(rec *meta.Push, l *live) bool {
+	isNewCopy := stored.PolicyOf(rec).Final && !rec.Merged().Continued && r.pair.firstPointMs != 0 && rec.SinceMs > r.pair.firstPointMs
+	return isNewCopy && !l.hasPoint
 }
 
 // awaitsCopies reports whether the standby of a pair is about to get records of further topics, as after a reversal. Those can be the output of any
@@ -228,5 +244,11 @@ func (r *standby) commitPoint(ctx context.Context, target source.Target, jobs []
 	}
 	r.storeUndo(ctx, target, p.at) // before the status says that the source is prepared
 	r.showStandby(func(s *pushplan.Standby) { s.At = p.at })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pair.firstPointMs = cmp.Or(r.pair.firstPointMs, r.broker.Now().UnixMilli())
+	for _, j := range jobs {
+		j.live.hasPoint = true
+	}
 	return nil
 }

@@ -114,6 +114,8 @@ type live struct {
 	notes        []string          // for the warnings at the end
 	keptConfigs  []string          // pair_configs.go: those in which the first Kafka of a pair does not follow the live one
 
+	hasPoint bool // its groups have got their offsets at a point. tracker.mu guards it
+
 	// pair_undone.go
 	retentions        retentions
 	lacksHistorySince time.Time

@@ -32,6 +32,8 @@ type StandbyWait struct {
 	// Lagging is its first partition that hawser has not caught up with. Other is a partition whose missing records hold back one of its
 	// transactions. Each is zero if there is none.
 	Lagging, Other kafka.TopicPartition `json:",omitzero"`
+	// LacksGroups says that its copy is new, and that its groups have not got their offsets yet.
+	LacksGroups bool `json:",omitempty"`
 	// OpenFor is for how long an open transaction has held back its records, at least.
 	OpenFor time.Duration `json:",omitempty"`
 	// TooManyCommits says that its copy falls further behind, and spends its time on transactions. AgentHelps says that it has no agent yet.

@@ -270,7 +270,7 @@ func (j *judging) standbyKeepsUp() {
 	}
 	isFirstCopy := func(t Topic) bool {
 		p := j.link.pushToTarget(t)
-		return !stored.Running(p) || stored.InFirstCopy(p)
+		return !stored.Running(p) || stored.InFirstCopy(p) || j.standing().Waits[t.Name].LacksGroups
 	}
 	first := Note{Kind: FirstCopyToStandby, Names: names(those(j.topics, works), isFirstCopy)}
 	if len(first.Names) > 0 {
