@@ -9,10 +9,12 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/local/logins"
 	"github.com/hawserio/hawser/link/pushing/fence"
 	"github.com/hawserio/hawser/link/recovery/rewind"
 	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/link/switchover/protect"
@@ -180,6 +182,20 @@ type reversingLink struct{ *runner }
 func (l reversingLink) Follow()         { l.ls.follow(l.ls.env.Metadata.Image()) }
 func (l reversingLink) NewUndo() string { return l.pushes.Footprint().NewUndo() }
 func (l reversingLink) Check()          { l.checker.Hurry() }
+
+func (l reversingLink) Kafkas() (old source.Client, live source.Target, err error) {
+	var other *runner
+	if target := stored.TargetOf(l.ls.env.Metadata.Image(), l.id); target != nil {
+		other = l.ls.runner(target.ID)
+	}
+	if other == nil {
+		return nil, nil, errors.New("the link to the live Kafka is starting")
+	}
+	if old, err = l.remote.Source(); err == nil {
+		live, err = other.pushes.Connect(logins.Login{})
+	}
+	return old, live, err
+}
 
 func (l reversingLink) WakeFences(link kafka.TopicID) {
 	if r := l.ls.runner(link); r != nil {

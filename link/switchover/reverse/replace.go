@@ -35,6 +35,8 @@ type Replacement struct {
 	Rebuilt  string
 	// Holds returns an error if the records have changed since the decision.
 	Holds func(*meta.Image) error
+
+	lockout lockout // Replace fills it in
 }
 
 const (
@@ -58,6 +60,9 @@ func (r *Runner) Replace(ctx context.Context, how Replacement) error {
 	}
 	if err := aside.SettleDelivered(ctx, r.broker, r.id); err != nil && !how.Urgent {
 		return fmt.Errorf("store that held-back records are delivered: %w", err)
+	}
+	if how.lockout, err = r.repeatRevocations(ctx, how); err != nil {
+		return fmt.Errorf("repeat the last revocations of the old Kafka: %w", err)
 	}
 	var ids newIDs
 	if ids.link, err = r.broker.IDBeside(r.id); err != nil {
@@ -125,6 +130,7 @@ func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, stop re
 	reversal.PassUnselected(img, old, link.Pair, how.Turns, how.Left)
 	target.Owners = stored.CarryOwners(img, old)
 	target.Owners.ACLs = reversal.WithLeftLocks(target.Owners.ACLs, link.Pair, link.RemoteClusterID)
+	how.lockout.addTo(target.Owners, link.RemoteClusterID)
 	if how.Rebuilt != "" {
 		acceptRebuilt(link, target, how.Rebuilt)
 	}

@@ -1,8 +1,8 @@
 // Package reverse makes the old Kafka of a pair its standby. Package link/state/reversal has the invariants and an example, and decides each step.
 //
-// Replace stores the decision: it hides both links, and creates two new ones with their names. Run then takes the other steps, on the broker that
-// coordinates the new link. It sends no request to a Kafka. The new links lock and continue the topics as those of any pair do, and the old link
-// lifts its own fence when a step has stored that.
+// Replace repeats the revocations that an emergency has missed. It then stores the decision: it hides both links, and creates two new ones with
+// their names. Run takes the other steps, on the broker that coordinates the new link, and sends no request to a Kafka. The new links lock and
+// continue the topics as those of any pair do, and the old link lifts its own fence when a step has stored that.
 package reverse
 
 import (
@@ -18,6 +18,7 @@ import (
 	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/pushing/writer"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/reversal"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -46,6 +47,8 @@ type Links interface {
 	Check()
 	// LostOnStandby returns the records that the source should still have, and that the standby had deleted before it became live.
 	LostOnStandby(ctx context.Context) reversal.Lost
+	// Kafkas reaches the source of the link, and the Kafka that a switch has made live.
+	Kafkas() (old source.Client, live source.Target, _ error)
 }
 
 // Runner reverses one link.

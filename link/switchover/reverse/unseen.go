@@ -1,0 +1,215 @@
+package reverse
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
+)
+
+// An administrator can revoke an ACL or delete a user in the last seconds of a Kafka. Hawser learns of that only when that Kafka returns, and
+// repeats it on the live one before the links are replaced (rule B9). Until then, the old link has what it saw last, so each try decides the same.
+
+// lockout has the users that the old Kafka has deleted unseen, and the DENYs that the live Kafka has got for them.
+type lockout struct {
+	users []meta.SharedUser
+	bans  []aclplan.ACL
+}
+
+// addTo notes them in the record of the new link. live is a cluster ID.
+func (l lockout) addTo(owners *meta.Owners, live string) {
+	owners.ACLs, owners.Users = slices.Clip(owners.ACLs), slices.Clone(owners.Users)
+	for _, a := range stored.MetaACLs(l.bans) {
+		owners.ACLs = append(owners.ACLs, meta.OwnedACL{Owned: meta.Owned{Kind: string(access.Ban), Kafka: live}, ACL: a})
+	}
+	for _, deleted := range l.users {
+		if i := slices.IndexFunc(owners.Users, func(u meta.SharedUser) bool { return u.Name == deleted.Name }); i >= 0 {
+			owners.Users[i] = deleted
+		}
+	}
+}
+
+// mayHaveMissed reports whether a replacement follows an emergency, and the old Kafka may have revocations that the live one lacks.
+func (r *Runner) mayHaveMissed(img *meta.Image, how Replacement) bool {
+	s, isReversal := img.Switchovers[r.id], how.Turns && !how.Urgent && how.Rebuilt == ""
+	wasDamaged := stored.MassDeletion(img, r.id) != nil
+	return isReversal && s != nil && !s.Planned && !wasDamaged && stored.TargetOf(img, r.id) != nil && len(stored.OwnersOf(img, r.id).ACLs) > 0
+}
+
+// returned is one comparison of both Kafkas.
+type returned struct {
+	*Runner
+	img  *meta.Image
+	old  source.Client
+	live source.Target
+	access.Returned
+}
+
+func (r *Runner) repeatRevocations(ctx context.Context, how Replacement) (none lockout, err error) {
+	c := returned{Runner: r, img: r.broker.Metadata.Image()}
+	if !r.mayHaveMissed(c.img, how) {
+		return none, nil
+	}
+	if err := how.Holds(c.img); err != nil {
+		return none, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	if c.old, c.live, err = r.links.Kafkas(); err == nil {
+		err = c.readACLs(ctx)
+	}
+	if err != nil {
+		return none, unlessUnlisted(err)
+	}
+	revoked, isMass := c.Revoked(), loss.MassOfACLs(c.Compare())
+	users, err := c.deletedUsers(ctx)
+	if err = unlessUnlisted(err); err != nil || isMass || len(revoked)+len(users) == 0 {
+		return none, err
+	}
+	if isRebuilt, err := c.lacksMostTopics(ctx); err != nil || isRebuilt {
+		return none, err
+	}
+	if revoked, err = c.withoutLostTopics(ctx, revoked); err != nil {
+		return none, err
+	}
+	banned, _ := stored.SortUsers(users, c.Pair.Standby, nil)
+	out := lockout{users, c.Bans(banned)}
+	return out, c.change(ctx, out.bans, revoked)
+}
+
+// unlessUnlisted lets a reversal go on if a Kafka does not list its ACLs or users for hawser. The check reports that.
+func unlessUnlisted(err error) error {
+	if code := kafka.CodeOf(err); code == kafka.SecurityDisabled || code == kafka.ClusterAuthorizationFailed {
+		return nil
+	}
+	return err
+}
+
+// readACLs counts an entry of the old Kafka as present if any broker has it, because one that has just started can lack some (rule L6).
+func (c *returned) readACLs(ctx context.Context) error {
+	link, target := c.img.Links[c.id], stored.TargetOf(c.img, c.id)
+	c.Pair = &access.Pair{Standby: target.RemoteClusterID, OwnUsers: settings.PairUsers(link, target), Owners: map[aclplan.ACL]access.Owner{}}
+	for _, one := range stored.OwnersOf(c.img, c.id).ACLs {
+		c.Pair.Owners[stored.PlanACL(&one.ACL)] = access.Owner{Kind: access.Kind(one.Kind), Kafka: one.Kafka}
+	}
+	c.LastSeen = stored.SyncedACLs(c.img, c.id)
+	answers, err := source.OfEachBroker(ctx, c.old, c.old.ACLs)
+	if err != nil {
+		return fmt.Errorf("list the ACLs of the old Kafka: %w", err)
+	}
+	for _, answer := range answers {
+		c.OnOld = append(c.OnOld, answer.Value...)
+	}
+	if c.OnNew, err = c.live.ACLs(ctx); err != nil {
+		return fmt.Errorf("list the ACLs of the live Kafka: %w", err)
+	}
+	return nil
+}
+
+// deletedUsers returns the shared users that only the live Kafka still has, unless they are most users.
+func (c *returned) deletedUsers(ctx context.Context) ([]meta.SharedUser, error) {
+	known := stored.OwnersOf(c.img, c.id).Users
+	if len(known) == 0 {
+		return nil, nil
+	}
+	answers, err := source.OfEachBroker(ctx, c.old, c.old.ScramUsers)
+	if err != nil {
+		return nil, fmt.Errorf("list the users of the old Kafka: %w", err)
+	}
+	onOld := map[string][]string{}
+	for _, answer := range answers {
+		maps.Copy(onOld, answer.Value)
+	}
+	onLive, err := c.live.ScramUsers(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the users of the live Kafka: %w", err)
+	}
+	return slices.DeleteFunc(stored.FollowUsers(known, onOld, onLive, c.Pair.Standby, c.broker.Now().UnixMilli()), func(u meta.SharedUser) bool {
+		return u.KeptOn == "" || u.Wiped || !slices.Contains(known, meta.SharedUser{Name: u.Name})
+	}), nil
+}
+
+// lacksMostTopics finds a Kafka that was rebuilt with its old cluster ID, and a mass deletion that hawser has not seen.
+func (c *returned) lacksMostTopics(ctx context.Context) (bool, error) {
+	had := map[string]kafka.TopicID{}
+	for _, m := range stored.Mirrors(c.img, c.id) {
+		had[m.Rec.SourceTopic] = m.Rec.SourceTopicID
+	}
+	has, err := topicIDs(ctx, c.old, slices.Sorted(maps.Keys(had)))
+	all := len(had)
+	maps.DeleteFunc(had, func(name string, id kafka.TopicID) bool { return has[name] == id })
+	return loss.Most(len(had), all), err
+}
+
+// withoutLostTopics leaves out the entries that the old Kafka has lost together with a topic which applications use on the live one.
+func (c *returned) withoutLostTopics(ctx context.Context, revoked []aclplan.ACL) ([]aclplan.ACL, error) {
+	names := map[string]bool{}
+	for _, a := range revoked {
+		if a.ResourceType == access.Topic && !a.IsPattern() {
+			names[a.Resource] = true
+		}
+	}
+	onOld, err := topicIDs(ctx, c.old, slices.Sorted(maps.Keys(names)))
+	if err != nil {
+		return nil, err
+	}
+	onLive, err := topicIDs(ctx, c.live, slices.Sorted(maps.Keys(names)))
+	return slices.DeleteFunc(revoked, func(a aclplan.ACL) bool {
+		return a.ResourceType == access.Topic && onOld[a.Resource].IsZero() && !onLive[a.Resource].IsZero()
+	}), err
+}
+
+// topicIDs has those of some topics that a Kafka has.
+func topicIDs(ctx context.Context, cluster source.Target, names []string) (map[string]kafka.TopicID, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	found, err := cluster.Topics(ctx, names)
+	if err != nil {
+		return nil, fmt.Errorf("describe topics: %w", err)
+	}
+	ids := map[string]kafka.TopicID{}
+	for _, t := range found {
+		ids[t.Name] = t.ID
+	}
+	return ids, nil
+}
+
+// change returns once all brokers of the live Kafka show the result, because the new link would copy what one of them still lists.
+func (c *returned) change(ctx context.Context, bans, revoked []aclplan.ACL) error {
+	err := leaders.Change(ctx, c.broker, func() error {
+		if err := c.live.CreateACLs(ctx, bans); err != nil {
+			return err
+		}
+		return c.live.DeleteACLs(ctx, revoked)
+	})
+	if err != nil {
+		return fmt.Errorf("change the ACLs of the live Kafka: %w", err)
+	}
+	c.broker.AuditACLs("push-create-acls", c.name, aclplan.WithoutACLs(bans, c.OnNew))
+	c.broker.AuditACLs("push-delete-acls", c.name, revoked)
+	if len(bans)+len(revoked) > 0 {
+		c.broker.Logger.Warn("took away access that the old Kafka had revoked before the failover", "link", c.name, "deleted", revoked, "created", bans)
+	}
+	want := aclplan.ACLSet(revoked, false)
+	maps.Copy(want, aclplan.ACLSet(bans, true))
+	for {
+		if isShown, err := c.live.Settled(ctx, nil, want); isShown || err != nil {
+			return err
+		}
+		if !backoff.Sleep(ctx, restShort) {
+			return fmt.Errorf("wait until all brokers of the live Kafka have its ACLs: %w", ctx.Err())
+		}
+	}
+}
