@@ -8,6 +8,7 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -44,13 +45,51 @@ func (g *Guard) WereDeleted(ctx context.Context, lacking int) bool {
 	return log.Whole() && g.followsOffsets(ctx, log.Copy) && stored.OffsetsLogOf(g.Broker.Metadata.Image(), g.ID).Whole()
 }
 
+// hasMostGroups counts only the groups with positions, because running consumers create their groups again right after a loss.
 func (g *Guard) hasMostGroups(ctx context.Context, lacking int) bool {
 	live := g.Link.Live()
 	if live == nil {
 		return false
 	}
-	left, err := live.AllGroups(ctx)
-	return err == nil && !loss.Most(lacking, lacking+len(left))
+	left, err := withPositions(ctx, live, g.mirrors(g.Broker.Metadata.Image()))
+	return err == nil && !loss.Most(lacking, lacking+left)
+}
+
+// withPositions counts the groups of a Kafka that have offsets, and its share groups that have a state on some topics.
+func withPositions(ctx context.Context, live source.Client, mirrors []stored.Mirror) (n int, _ error) {
+	groups, err := live.AllGroups(ctx)
+	if err != nil {
+		return 0, err
+	}
+	offsets, err := live.GroupOffsets(ctx, groups, nil)
+	if err != nil {
+		return 0, err
+	}
+	others, err := live.OtherGroups(ctx)
+	if err != nil {
+		return 0, err
+	}
+	var topics, shareGroups []string
+	for _, m := range mirrors {
+		topics = append(topics, m.Rec.SourceTopic)
+	}
+	for _, group := range groups {
+		if others[group].Share {
+			shareGroups = append(shareGroups, group)
+		} else if len(offsets[group].List) > 0 {
+			n++
+		}
+	}
+	if len(shareGroups) == 0 {
+		return n, nil
+	}
+	shares, err := live.Shares(ctx, shareGroups, topics)
+	for _, group := range shareGroups {
+		if len(shares[group].List) > 0 {
+			n++
+		}
+	}
+	return n, err
 }
 
 // followsOffsets also asks the source, because a fetcher can need a moment to notice that its log is shorter.
