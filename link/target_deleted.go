@@ -10,12 +10,14 @@ import (
 	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
 // Hawser keeps its copy of a moved topic in order to notice forgotten producers. If someone deletes the topic on both Kafkas, for example to erase
-// its records, that copy has no use any more, and must not outlive them.
+// its records, that copy has no use any more, and must not outlive them. But if most moved topics are gone at once, that can be an
+// accident on the target, and the copies are the last ones. They then wait for a command.
 
 const (
 	// deletedEvery is the time between two looks for such topics.
@@ -29,7 +31,11 @@ func (r *runner) dropDeletedCopies(ctx context.Context) {
 	since := map[kafka.TopicID]time.Time{}
 	for backoff.Sleep(ctx, deletedEvery) {
 		img := r.ls.env.Metadata.Image()
-		gone, now := r.deletedOnBoth(ctx, img, r.movedTopics(img)), r.ls.env.Now()
+		moved := r.movedTopics(img)
+		gone, now := r.deletedOnBoth(ctx, img, slices.Clone(moved)), r.ls.env.Now()
+		if isMass := len(gone) > 1 && loss.Most(len(gone), len(moved)); isMass {
+			clear(gone)
+		}
 		maps.DeleteFunc(since, func(id kafka.TopicID, _ time.Time) bool { return gone[id] == "" })
 		for id, name := range gone {
 			if since[id].IsZero() {
