@@ -13,7 +13,7 @@ func (b Batch) RepeatLast(spec Spec) (Batch, error) {
 	var last Record
 	for record, err := range b.Records(repeatedMax) {
 		if err != nil {
-			return nil, nil //nolint:nilerr // such a batch must not keep its topic closed
+			return nil, nil // such a batch must not keep its topic closed
 		}
 		last = record
 	}

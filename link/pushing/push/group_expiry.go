@@ -68,7 +68,9 @@ func (r *standby) recreateGroups(ctx context.Context, target source.Target, jobs
 // delays them: a commit without an answer can still arrive, and must not take a group back that has started. A move renews nothing, because
 // its groups can start on the target at any time.
 func (r *finisher) renewOffsets(ctx context.Context, target source.Target, jobs []*job, handed map[kafka.TopicID]*carry.GroupPlan) []*job {
-	due := where(jobs, func(j *job) bool { return stored.PolicyOf(j.Push).Final && handed[j.Topic] != nil && j.live.renewedBy.IsZero() })
+	due := where(jobs, func(j *job) bool {
+		return stored.PolicyOf(j.Push).Final && handed[j.Topic] != nil && j.live.renewedBy.IsZero()
+	})
 	unanswered := target.Unanswered()
 	isInDoubt := r.recommit(ctx, target, due, handed) || target.Unanswered() != unanswered
 	for _, j := range due {
