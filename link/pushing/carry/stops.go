@@ -175,20 +175,22 @@ func (p *GroupPlan) pass(one meta.OffsetRange, c meta.PushCommit) kafka.Offset {
 
 // pastGaps returns the offsets that OffsetFetch shows for own, in the same order. A group that is carried gets those, so the gap is no lag on the
 // target either, and a repair finds that the group has skipped the unmirrored records. Only its commits tell whether it has moved here.
-// A commit at a gap that no record follows is lowered in own instead, because reading the gap's marker is no progress.
+// In a failback, a commit at a gap that no record follows is lowered in own instead, because reading the gap's marker is no progress.
 func (r Groups) pastGaps(ctx context.Context, own map[*Topic][]meta.PushCommit) map[*Topic][]kafka.Offset {
 	shown := map[*Topic][]kafka.Offset{}
-	var list []leaders.GroupOffset
+	byFailback := map[bool][]leaders.GroupOffset{}
 	for t, commits := range own {
 		shown[t] = make([]kafka.Offset, len(commits))
 		for i, c := range commits {
 			shown[t][i] = c.Offset
 			if t.method().Writes() && t.method() != pushplan.TranslateOffsets { // a translation leaves no gap
-				list = append(list, leaders.GroupOffset{Partition: kafka.TopicPartition{Topic: t.Local.Name, Partition: c.Partition}, Offset: &shown[t][i]})
+				tp := kafka.TopicPartition{Topic: t.Local.Name, Partition: c.Partition}
+				byFailback[t.Failback] = append(byFailback[t.Failback], leaders.GroupOffset{Partition: tp, Offset: &shown[t][i]})
 			}
 		}
 	}
-	leaders.SkipUsedGaps(ctx, r.Broker, list)
+	leaders.SkipGaps(ctx, r.Broker, byFailback[false])
+	leaders.SkipUsedGaps(ctx, r.Broker, byFailback[true])
 	for t, commits := range own {
 		for i := range commits {
 			commits[i].Offset = min(commits[i].Offset, shown[t][i])
