@@ -75,6 +75,10 @@ type PushDetails struct {
 	// StartsThere has the log starts, by partition, that the standby of a pair had when the push continued its topic. From
 	// the hand-over on, it has those with which the standby becomes live.
 	StartsThere []kafka.Offset `json:"starts_there,omitempty"`
+	// ConfigsCompared says that the live Kafka of a pair has answered for each config in which the first Kafka differs. RefusedConfigs has those
+	// whose values it would not take. Any other difference is a change on the live Kafka. Both need Level.
+	ConfigsCompared bool     `json:"configs_compared,omitempty"`
+	RefusedConfigs  []string `json:"refused_configs,omitempty"`
 	// Appended has the partitions of an earlier run with translated offsets. Its records stay on the target, whichever run follows.
 	Appended []PushPart `json:"appended,omitempty"`
 	// Producers have committed transactions that only the source has. Topics with a producer in common keep or lose those together.

@@ -366,6 +366,8 @@ type Mirror struct {
 	Released []Mark  `json:"released,omitempty"`
 	// Replaced has the changes of configs, oldest first, since the first one whose deletions still wait.
 	Replaced []Replaced `json:"replaced,omitempty"`
+	// Repeated has the configs whose wait an urgent switch of a pair has ended. The standby gets them even if the source is silent. It needs Level.
+	Repeated []string `json:"repeated,omitempty"`
 	// Unmirrored has earlier outages whose records were neither repaired nor given up when the last failback ended, oldest first.
 	Unmirrored []Unmirrored `json:"unmirrored,omitempty"`
 	// Seam is set if the topic begins in the middle of its source, because the target of its link has the older records. It needs Seams.

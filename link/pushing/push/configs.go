@@ -68,6 +68,9 @@ func (r *shaper) storeCopyConfigs(ctx context.Context, target source.Target, job
 		return nil, err
 	}
 	r.noteKeptConfigs(ctx, jobs, found)
+	if err := r.storeRefusedConfigs(ctx, jobs, found); err != nil {
+		return nil, err
+	}
 	changes, targets := map[string]map[string]*string{}, map[*job]meta.PushTarget{}
 	for _, j := range jobs {
 		for name, value := range j.copyConfigs(found[j.Target.Name]) {

@@ -37,6 +37,9 @@ func (r *shaper) withholdUnconfirmed(ctx context.Context, jobs []*job, found map
 	originals := r.link.Originals(ctx, topics)
 	for _, j := range jobs {
 		isConfirmed := func(name string) bool {
+			if m := r.broker.Metadata.Image().Mirrors[j.Topic]; m != nil && slices.Contains(m.Repeated, name) {
+				return true // the plan has named it, and the switch has saved what it removes
+			}
 			now, known := originals[j.Topic].Configs[name]
 			return originals[j.Topic].Configs != nil && (!known || !moveplan.RemovesMore(name, now, j.topic.Configs[name]))
 		}

@@ -8,20 +8,53 @@ import (
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // While the first Kafka of a pair stands by, it gets only the configs that somebody has changed on the live Kafka (rule B7). moveplan decides which
 // those are. For that, it must know which values the live Kafka refuses, and this file asks for them.
 
+// continuesFirst reports whether a push continues t, which is a topic of the first Kafka.
+func (r *tracker) continuesFirst(j *job, t pushplan.Target) bool {
+	if !stored.ContinuesStandby(j.Push) || j.topic == nil || t.Configs == nil {
+		return false
+	}
+	pair := r.broker.Metadata.Image().Links[stored.Owner(j.Push)]
+	return pair != nil && pair.Swapped
+}
+
 // keptByFirst is moveplan.OriginalConfigs.Keeps for a push. It returns nothing unless the push continues a topic of the first Kafka.
 func (r *tracker) keptByFirst(j *job, t pushplan.Target) (kept []string, unasked map[string]*string) {
-	if !stored.ContinuesStandby(j.Push) || j.topic == nil || t.Configs == nil {
+	if !r.continuesFirst(j, t) {
 		return nil, nil
 	}
-	if pair := r.broker.Metadata.Image().Links[stored.Owner(j.Push)]; pair == nil || !pair.Swapped {
-		return nil, nil
+	first := moveplan.FirstTopic{Lasting: j.lasting(t), Now: t.Configs, Taken: j.live.takenByLive, IsCompared: j.Merged().ConfigsCompared,
+		Refused: j.Merged().RefusedConfigs}
+	kept, unasked = r.originalOf(j.topic).Keeps(first)
+	if onLive := r.broker.Metadata.Image().Topics[j.Topic]; onLive != nil { // j.topic lacks the values that wait
+		_, waiting := r.originalOf(onLive).Keeps(first)
+		maps.Copy(unasked, waiting)
 	}
-	return r.originalOf(j.topic).Keeps(moveplan.FirstTopic{Lasting: j.lasting(t), Now: t.Configs, Taken: j.live.takenByLive})
+	return kept, unasked
+}
+
+// storeRefusedConfigs stores the answers of the live Kafka as soon as they are complete, because an emergency can no longer ask for them.
+func (r *tracker) storeRefusedConfigs(ctx context.Context, jobs []*job, found map[string]pushplan.Target) error {
+	img := r.broker.Metadata.Image()
+	answered := where(jobs, func(j *job) bool {
+		m, t := img.Mirrors[j.Topic], found[j.Target.Name]
+		if j.Merged().ConfigsCompared || j.Finish || m == nil || m.Shape == nil || !r.continuesFirst(j, t) {
+			return false
+		}
+		_, unasked := r.keptByFirst(j, t)
+		return len(unasked) == 0
+	})
+	if len(answered) == 0 || r.broker.Metadata.RequireUpgraded(ctx) != nil {
+		return nil //nolint:nilerr // until the upgrade has ended, the answers are only in memory
+	}
+	return r.amend(ctx, answered, func(j *job, rec *meta.Push) {
+		rec.ChangeMerge(func(m *meta.PushDetails) { m.ConfigsCompared, m.RefusedConfigs = true, j.live.takenByLive.Refused() })
+	})
 }
 
 // noteKeptConfigs brings live.keptConfigs up to date. found has the topics of the target.

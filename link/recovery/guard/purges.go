@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/event"
@@ -14,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // Someone erases a record on the live Kafka of a pair, and a drill follows on the next day. The standby still has that record, and Kafka cannot
@@ -71,7 +73,7 @@ func (g *Guard) RepeatPurges(ctx context.Context, topics []string, isUrgent bool
 	failed := map[string]error{}
 	for _, p := range list {
 		if p.err == nil {
-			p.err = g.release(ctx, p.Mirror, p.ending, nil)
+			p.err = g.release(ctx, p.Mirror, p.ending, g.noteRepeated(ctx, p, isUrgent))
 		}
 		if p.err != nil {
 			failed[p.Topic.Name] = p.err
@@ -81,6 +83,20 @@ func (g *Guard) RepeatPurges(ctx context.Context, topics []string, isUrgent bool
 		}
 	}
 	return failed, nil
+}
+
+// noteRepeated returns the change that lets the standby get the configs of a purge although nobody can confirm them on the source, or nil.
+func (g *Guard) noteRepeated(ctx context.Context, p *purge, isUrgent bool) func(*meta.Mirror) {
+	if !isUrgent || len(p.configs) == 0 || g.Broker.Metadata.RequireUpgraded(ctx) != nil {
+		return nil
+	}
+	names := maps.Clone(p.configs)
+	for name, value := range stored.ConfigsOf(p.Mirror).OnStandby(true) { // a new policy also waits with an endless retention
+		if value != p.Topic.Configs[name] {
+			names[name] = value
+		}
+	}
+	return func(rec *meta.Mirror) { rec.Repeated = slices.Sorted(maps.Keys(names)) }
 }
 
 // judgeNow also surveys the topics that a round would leave for later.

@@ -22,6 +22,29 @@ type FirstTopic struct {
 	Lasting pushplan.Target   // as it is without the temporary configs of the copy
 	Now     map[string]string // with them
 	Taken   Taken
+	// IsCompared says that the live Kafka has answered for all differences once. It has taken all values but those of the configs in Refused.
+	IsCompared bool
+	Refused    []string
+}
+
+// answer says whether the live Kafka would take a value.
+func (f FirstTopic) answer(v ConfigValue) (isTaken, isKnown bool) {
+	if f.IsCompared {
+		return !slices.Contains(f.Refused, v.Name), true
+	}
+	isTaken, isKnown = f.Taken[v]
+	return isTaken, isKnown
+}
+
+// Refused lists the configs with a value that the live Kafka would not take.
+func (t Taken) Refused() (names []string) {
+	for v, isTaken := range t {
+		if !isTaken {
+			names = append(names, v.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Keeps lists the configs in which the first Kafka does not follow the live topic o, because nobody is known to have changed them there. unasked has
@@ -33,7 +56,7 @@ func (o OriginalConfigs) Keeps(first FirstTopic) (kept []string, unasked map[str
 		_, setOnFirst := first.Lasting.Set[name]
 		_, setOnLive := o.Set[name]
 		isEqual := configplan.SameValue(value, o.Values[name])
-		isTaken, wasAsked := first.Taken[ConfigValue{name, value}]
+		isTaken, wasAsked := first.answer(ConfigValue{name, value})
 		switch {
 		case !known, isEqual && setOnLive == setOnFirst:
 		case isEqual && setOnLive: // the override stands for the default of the first Kafka

@@ -18,15 +18,20 @@ func TestFirstKafkaKeepsWhatNobodyHasChanged(t *testing.T) {
 		first, live side
 		now         string // on the first Kafka, if the copy has changed it
 		taken       Taken
+		isCompared  bool
+		refused     []string
 		keeps, asks bool
 	}{
-		"equal":                      {name: retention, first: side{"5", true}, live: side{"5", true}},
-		"its own default":            {name: retention, first: side{"5", false}, live: side{"5", true}, keeps: true},
-		"too few replicas":           {name: inSync, first: side{"2", true}, live: side{"1", false}, keeps: true},
-		"a safer default":            {name: inSync, first: side{"1", false}, live: side{"2", false}, keeps: true},
-		"no answer yet":              {name: retention, first: side{"9", true}, live: side{"5", false}, keeps: true, asks: true},
-		"refused":                    {name: retention, first: side{"9", true}, live: side{"5", false}, taken: Taken{{retention, "9"}: false}, keeps: true},
-		"changed":                    {name: retention, first: side{"9", true}, live: side{"5", true}, taken: Taken{{retention, "9"}: true}},
+		"equal":                     {name: retention, first: side{"5", true}, live: side{"5", true}},
+		"its own default":           {name: retention, first: side{"5", false}, live: side{"5", true}, keeps: true},
+		"too few replicas":          {name: inSync, first: side{"2", true}, live: side{"1", false}, keeps: true},
+		"a safer default":           {name: inSync, first: side{"1", false}, live: side{"2", false}, keeps: true},
+		"no answer yet":             {name: retention, first: side{"9", true}, live: side{"5", false}, keeps: true, asks: true},
+		"refused":                   {name: retention, first: side{"9", true}, live: side{"5", false}, taken: Taken{{retention, "9"}: false}, keeps: true},
+		"changed":                   {name: retention, first: side{"9", true}, live: side{"5", true}, taken: Taken{{retention, "9"}: true}},
+		"changed since the answers": {name: retention, first: side{"9", true}, live: side{"5", true}, isCompared: true},
+		"refused before the restart": {name: retention, first: side{"9", true}, live: side{"5", true}, isCompared: true, refused: []string{retention},
+			keeps: true},
 		"changed before the restart": {name: retention, first: side{"5", true}, live: side{"9", true}, now: "9", asks: true},
 	} {
 		configs := func(s side) (values, set map[string]string) {
@@ -40,7 +45,7 @@ func TestFirstKafkaKeepsWhatNobodyHasChanged(t *testing.T) {
 		var lasting pushplan.Target
 		live.Values, live.Set = configs(c.live)
 		lasting.Configs, lasting.Set = configs(c.first)
-		first := FirstTopic{Lasting: lasting, Now: lasting.Configs, Taken: c.taken}
+		first := FirstTopic{Lasting: lasting, Now: lasting.Configs, Taken: c.taken, IsCompared: c.isCompared, Refused: c.refused}
 		if c.now != "" {
 			first.Now = map[string]string{c.name: c.now}
 		}
