@@ -204,7 +204,7 @@ func (r *runner) coordinate() {
 	} else {
 		list = append(list, r.pushes.Run)
 	}
-	r.duty.take(append(always, r.reversal.Run, r.whileInCharge(list)))
+	r.duty.take(append(always, r.reversal.Run, r.reversal.AwaitOldKafka, r.whileInCharge(list)))
 }
 
 // isAlone reports whether no other broker shares the work for the link.

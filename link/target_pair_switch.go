@@ -183,16 +183,20 @@ func (l reversingLink) Follow()         { l.ls.follow(l.ls.env.Metadata.Image())
 func (l reversingLink) NewUndo() string { return l.pushes.Footprint().NewUndo() }
 func (l reversingLink) Check()          { l.checker.Hurry() }
 
-func (l reversingLink) Kafkas() (old source.Client, live source.Target, err error) {
+func (l reversingLink) Kafkas(isSwitched bool) (old source.Client, live source.Target, err error) {
 	var other *runner
 	if target := stored.TargetOf(l.ls.env.Metadata.Image(), l.id); target != nil {
 		other = l.ls.runner(target.ID)
 	}
 	if other == nil {
-		return nil, nil, errors.New("the link to the live Kafka is starting")
+		return nil, nil, errors.New("the link to the other Kafka is starting")
 	}
-	if old, err = l.remote.Source(); err == nil {
-		live, err = other.pushes.Connect(logins.Login{})
+	toOld, toLive := other, l.runner
+	if isSwitched {
+		toOld, toLive = toLive, toOld
+	}
+	if old, err = toOld.remote.Source(); err == nil {
+		live, err = toLive.pushes.Connect(logins.Login{})
 	}
 	return old, live, err
 }

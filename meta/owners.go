@@ -12,6 +12,9 @@ type Owners struct {
 	Groups []string `json:"groups,omitempty"`
 	// Users has the SCRAM users that both Kafkas have had, by name. It needs Level.
 	Users []SharedUser `json:"users,omitempty"`
+	// StandbyWasLive says that an emergency has made the live Kafka the standby, and that hawser has yet to look for what that Kafka has revoked.
+	// The ACLs and users above do not change until then. It needs Level.
+	StandbyWasLive bool `json:"standby_was_live,omitempty"`
 	// Link is the protecting link whose ACLs and quotas on this cluster have been filled from these lists. Former has the links from before a
 	// reversal whose ACLs and quotas are still to be removed from this cluster.
 	Link   kafka.TopicID   `json:"link,omitzero"`

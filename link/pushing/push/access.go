@@ -161,6 +161,10 @@ func (g *granter) round(ctx context.Context, target source.Target) (shown, chang
 	return shown, changed, err
 }
 
+// errStandbyWasLive keeps a standby from getting ACLs again that were revoked while it was live (rule B9).
+var errStandbyWasLive = errcode.New(mirror.InvalidRequest, "hawser first looks for access that was revoked on the standby while that was live. "+
+	"Both Kafkas must answer for that")
+
 // gather returns the facts that are stored. The link to a standby first takes over what it must remove there, or what its predecessors have left.
 func (g *granter) gather(ctx context.Context, target source.Target, set settings.Push, seen []aclplan.ACL) (access.Facts, error) {
 	read := func() access.Facts {
@@ -179,6 +183,9 @@ func (g *granter) gather(ctx context.Context, target source.Target, set settings
 	}
 	if facts.Pair == nil {
 		return facts, nil
+	}
+	if !facts.Pair.Switched && stored.OwnersOf(g.broker.Metadata.Image(), set.Move).StandbyWasLive {
+		return facts, errStandbyWasLive
 	}
 	facts.Pair.Adds, facts.Pair.InUndo = set.ACLs.Enabled && g.mayStoreAdditions(ctx), g.inUndo
 	claimed := facts.Claims()

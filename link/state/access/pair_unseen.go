@@ -15,6 +15,17 @@ type Returned struct {
 	LastSeen, OnOld, OnNew []aclplan.ACL
 }
 
+// SharedBy returns the entries of a Kafka that the other one has too, as they are or in parts.
+func (p *Pair) SharedBy(clusterID string) []aclplan.ACL {
+	shared := entries{}
+	for a, o := range p.Owners {
+		if o.Kind == Both || o == (Owner{Original, clusterID}) || o == (Owner{Neighbor, clusterID}) {
+			shared[a] = true
+		}
+	}
+	return shared.list()
+}
+
 // Compare returns those of the entries that hawser saw last which the old Kafka lacks, and the others.
 func (r Returned) Compare() (gone, left []aclplan.ACL) {
 	onOld := setOf(r.OnOld)

@@ -212,7 +212,7 @@ func (d *deciding) replace(turns bool, clusters api.LinkClusters) {
 		d.Lines.add(Note{Kind: k, Clusters: clusters})
 	}
 	d.Report.Topics = len(d.Topics) + len(reversal.Unmirrored(d.Image, d.Link))
-	d.Replacement = &Replacement{Turns: turns, Urgent: true}
+	d.Replacement = &Replacement{Turns: turns, Urgent: true, WasLive: d.Mode == api.Emergency}
 }
 
 // planUnfinishedReversal is for the failover of a link that mirrors only some of its topics again.

@@ -29,7 +29,7 @@ func (l *Loop) replace(ctx context.Context, s switching.State, how switching.Rep
 		return nil
 	}
 	err := l.runner.Reversal.Replace(ctx, reverse.Replacement{Turns: how.Turns, Urgent: how.Urgent, Last: lastRecord(s, how, p, cmd), Holds: holds,
-		Left: how.Left, Overlaps: how.Overlaps, Rebuilt: how.Rebuilt})
+		WasLive: how.WasLive, Left: how.Left, Overlaps: how.Overlaps, Rebuilt: how.Rebuilt})
 	if err != nil {
 		return fmt.Errorf("store the new direction of the link: %w", err)
 	}

@@ -29,7 +29,8 @@ type Replacement struct {
 	Urgent bool
 	// Last is the switchover with which the new link begins. It has the report of the last switch.
 	Last meta.Switchover
-	// Left, Overlaps and Rebuilt are as in switching.Replacement.
+	// WasLive, Left, Overlaps and Rebuilt are as in switching.Replacement.
+	WasLive  bool
 	Left     []string
 	Overlaps map[string]*meta.Overlap
 	Rebuilt  string
@@ -64,6 +65,7 @@ func (r *Runner) Replace(ctx context.Context, how Replacement) error {
 	if how.lockout, err = r.repeatRevocations(ctx, how); err != nil {
 		return fmt.Errorf("repeat the last revocations of the old Kafka: %w", err)
 	}
+	how.WasLive = how.WasLive && r.broker.Metadata.RequireUpgraded(ctx) == nil // an emergency does not wait for an upgrade
 	var ids newIDs
 	if ids.link, err = r.broker.IDBeside(r.id); err != nil {
 		return err
@@ -130,6 +132,8 @@ func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, stop re
 	reversal.PassUnselected(img, old, link.Pair, how.Turns, how.Left)
 	target.Owners = stored.CarryOwners(img, old)
 	target.Owners.ACLs = reversal.WithLeftLocks(target.Owners.ACLs, link.Pair, link.RemoteClusterID)
+	hasSameStandby := !how.Turns && how.Rebuilt == ""
+	target.Owners.StandbyWasLive = how.WasLive && len(target.Owners.ACLs) > 0 || target.Owners.StandbyWasLive && hasSameStandby
 	how.lockout.addTo(target.Owners, link.RemoteClusterID)
 	if how.Rebuilt != "" {
 		acceptRebuilt(link, target, how.Rebuilt)

@@ -2,7 +2,8 @@
 //
 // Replace repeats the revocations that an emergency has missed. It then stores the decision: it hides both links, and creates two new ones with
 // their names. Run takes the other steps, on the broker that coordinates the new link, and sends no request to a Kafka. The new links lock and
-// continue the topics as those of any pair do, and the old link lifts its own fence when a step has stored that.
+// continue the topics as those of any pair do, and the old link lifts its own fence when a step has stored that. If the links were replaced
+// while the old Kafka was silent, AwaitOldKafka repeats its revocations later.
 package reverse
 
 import (
@@ -47,8 +48,8 @@ type Links interface {
 	Check()
 	// LostOnStandby returns the records that the source should still have, and that the standby had deleted before it became live.
 	LostOnStandby(ctx context.Context) reversal.Lost
-	// Kafkas reaches the source of the link, and the Kafka that a switch has made live.
-	Kafkas() (old source.Client, live source.Target, _ error)
+	// Kafkas reaches both Kafkas of the pair. isSwitched says that the live one is the target of the link, and not its source.
+	Kafkas(isSwitched bool) (old source.Client, live source.Target, _ error)
 }
 
 // Runner reverses one link.

@@ -50,23 +50,47 @@ func (r *Runner) mayHaveMissed(img *meta.Image, how Replacement) bool {
 // returned is one comparison of both Kafkas.
 type returned struct {
 	*Runner
-	img  *meta.Image
-	old  source.Client
-	live source.Target
+	img *meta.Image
+	// isSwitched says that the old Kafka is still the source of the link. Otherwise, it is the standby already.
+	isSwitched bool
+	// oldIDs has the topics of the link, with the IDs that they had on the old Kafka. That of a standby is zero if hawser knows none.
+	oldIDs  map[string]kafka.TopicID
+	old     source.Client
+	live    source.Target
+	deleted []aclplan.ACL // on the live Kafka
 	access.Returned
 }
 
 func (r *Runner) repeatRevocations(ctx context.Context, how Replacement) (none lockout, err error) {
-	c := returned{Runner: r, img: r.broker.Metadata.Image()}
-	if !r.mayHaveMissed(c.img, how) {
+	img := r.broker.Metadata.Image()
+	if !r.mayHaveMissed(img, how) {
 		return none, nil
 	}
-	if err := how.Holds(c.img); err != nil {
+	if err := how.Holds(img); err != nil {
 		return none, err
 	}
+	c := r.comparison(img, stored.TargetOf(img, r.id).RemoteClusterID)
+	c.isSwitched, c.LastSeen = true, stored.SyncedACLs(img, r.id)
+	for _, m := range stored.Mirrors(img, r.id) {
+		c.oldIDs[m.Rec.SourceTopic] = m.Rec.SourceTopicID
+	}
+	return c.repeat(ctx)
+}
+
+// comparison begins one. live is a cluster ID.
+func (r *Runner) comparison(img *meta.Image, live string) *returned {
+	pair := &access.Pair{Standby: live, OwnUsers: settings.PairUsers(img.Links[r.id], stored.TargetOf(img, r.id)), Owners: map[aclplan.ACL]access.Owner{}}
+	for _, one := range stored.OwnersOf(img, r.id).ACLs {
+		pair.Owners[stored.PlanACL(&one.ACL)] = access.Owner{Kind: access.Kind(one.Kind), Kafka: one.Kafka}
+	}
+	return &returned{Runner: r, img: img, oldIDs: map[string]kafka.TopicID{}, Returned: access.Returned{Pair: pair}}
+}
+
+// repeat takes away on the live Kafka what the old one has revoked.
+func (c *returned) repeat(ctx context.Context) (none lockout, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
-	if c.old, c.live, err = r.links.Kafkas(); err == nil {
+	if c.old, c.live, err = c.links.Kafkas(c.isSwitched); err == nil {
 		err = c.readACLs(ctx)
 	}
 	if err != nil {
@@ -80,12 +104,12 @@ func (r *Runner) repeatRevocations(ctx context.Context, how Replacement) (none l
 	if isRebuilt, err := c.lacksMostTopics(ctx); err != nil || isRebuilt {
 		return none, err
 	}
-	if revoked, err = c.withoutLostTopics(ctx, revoked); err != nil {
+	if c.deleted, err = c.withoutLostTopics(ctx, revoked); err != nil {
 		return none, err
 	}
 	banned, _ := stored.SortUsers(users, c.Pair.Standby, nil)
 	out := lockout{users, c.Bans(banned)}
-	return out, c.change(ctx, out.bans, revoked)
+	return out, c.change(ctx, out.bans, c.deleted)
 }
 
 // unlessUnlisted lets a reversal go on if a Kafka does not list its ACLs or users for hawser. The check reports that.
@@ -98,12 +122,6 @@ func unlessUnlisted(err error) error {
 
 // readACLs counts an entry of the old Kafka as present if any broker has it, because one that has just started can lack some (rule L6).
 func (c *returned) readACLs(ctx context.Context) error {
-	link, target := c.img.Links[c.id], stored.TargetOf(c.img, c.id)
-	c.Pair = &access.Pair{Standby: target.RemoteClusterID, OwnUsers: settings.PairUsers(link, target), Owners: map[aclplan.ACL]access.Owner{}}
-	for _, one := range stored.OwnersOf(c.img, c.id).ACLs {
-		c.Pair.Owners[stored.PlanACL(&one.ACL)] = access.Owner{Kind: access.Kind(one.Kind), Kafka: one.Kafka}
-	}
-	c.LastSeen = stored.SyncedACLs(c.img, c.id)
 	answers, err := source.OfEachBroker(ctx, c.old, c.old.ACLs)
 	if err != nil {
 		return fmt.Errorf("list the ACLs of the old Kafka: %w", err)
@@ -142,14 +160,10 @@ func (c *returned) deletedUsers(ctx context.Context) ([]meta.SharedUser, error) 
 
 // lacksMostTopics finds a Kafka that was rebuilt with its old cluster ID, and a mass deletion that hawser has not seen.
 func (c *returned) lacksMostTopics(ctx context.Context) (bool, error) {
-	had := map[string]kafka.TopicID{}
-	for _, m := range stored.Mirrors(c.img, c.id) {
-		had[m.Rec.SourceTopic] = m.Rec.SourceTopicID
-	}
-	has, err := topicIDs(ctx, c.old, slices.Sorted(maps.Keys(had)))
-	all := len(had)
-	maps.DeleteFunc(had, func(name string, id kafka.TopicID) bool { return has[name] == id })
-	return loss.Most(len(had), all), err
+	has, err := topicIDs(ctx, c.old, slices.Sorted(maps.Keys(c.oldIDs)))
+	lacking := maps.Clone(c.oldIDs)
+	maps.DeleteFunc(lacking, func(name string, id kafka.TopicID) bool { return has[name] == id && (c.isSwitched || !id.IsZero()) })
+	return loss.Most(len(lacking), len(c.oldIDs)), err
 }
 
 // withoutLostTopics leaves out the entries that the old Kafka has lost together with a topic which applications use on the live one.
@@ -166,7 +180,9 @@ func (c *returned) withoutLostTopics(ctx context.Context, revoked []aclplan.ACL)
 	}
 	onLive, err := topicIDs(ctx, c.live, slices.Sorted(maps.Keys(names)))
 	return slices.DeleteFunc(revoked, func(a aclplan.ACL) bool {
-		return a.ResourceType == access.Topic && onOld[a.Resource].IsZero() && !onLive[a.Resource].IsZero()
+		had, isOfLink := c.oldIDs[a.Resource]
+		isNewCopy := !c.isSwitched && isOfLink && onOld[a.Resource] != had // a standby gets a lost topic again at once
+		return a.ResourceType == access.Topic && (onOld[a.Resource].IsZero() || isNewCopy) && !onLive[a.Resource].IsZero()
 	}), err
 }
 
