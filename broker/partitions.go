@@ -8,6 +8,7 @@ import (
 	"github.com/hawserio/hawser/commitlog/retain"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link"
+	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/partition"
 )
@@ -35,6 +36,7 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		Kept:              b.kept,
 		Purged:            b.purged,
 		Spared:            b.spared,
+		NotesPurges:       b.notesPurges,
 		Commits:           func(id kafka.PartitionID) []kafka.ProducerID { return stored.Commits(b.meta.Image(), id) },
 		Source:            func(id kafka.PartitionID) (kafka.Offset, float32) { return b.links.SourceAt(id) },
 		CaughtUp:          func(id kafka.PartitionID) time.Time { return b.links.CaughtUp(id) },
@@ -55,6 +57,12 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		return err
 	}
 	return b.raiseProducerIDs(ctx)
+}
+
+// notesPurges implements partition.Config.NotesPurges. It leaves out Kafka Streams, which purges twice a minute, and only what it has read.
+func (b *Broker) notesPurges(topic kafka.TopicID) bool {
+	m := b.meta.Image().Mirrors[topic]
+	return m != nil && !loss.Purges(m.SourceTopic) && b.meta.RequireUpgraded(context.Background()) == nil
 }
 
 // raiseProducerIDs keeps ids from being handed out again that a log already

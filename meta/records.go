@@ -72,6 +72,8 @@ type Partition struct {
 	Stop *StopPoint `json:"stop,omitempty"`
 	// ShownStart is the log start for clients, unless the partition is a mirror. The records below it are kept only for a repair (rule K8).
 	ShownStart kafka.Offset `json:"shown_start,omitempty"`
+	// PurgedTo is the highest offset that DeleteRecords has asked for since mirroring last stopped. Retention never sets it. It needs Level.
+	PurgedTo kafka.Offset `json:"purged_to,omitempty"`
 	// Frozen is the end stated for a reversal, written once (rule R3).
 	Frozen *Freeze `json:"frozen,omitempty"`
 	// Truncations counts truncations of visible offsets.

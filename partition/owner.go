@@ -67,6 +67,8 @@ type Config struct {
 	// its source. Spared reports whether an open topic keeps hidden records, and by which configs. nil: none does.
 	Purged func(id kafka.PartitionID, sourceStart kafka.Offset) kafka.Offset
 	Spared func(topic kafka.TopicID) (retain.Spared, bool)
+	// NotesPurges reports whether DeleteRecords stores its offset in the entry, so that a failback can repeat it. nil: it never does.
+	NotesPurges func(topic kafka.TopicID) bool
 	// Commits returns the producers whose open transactions are committed when a mirror is stopped. nil: none.
 	Commits func(id kafka.PartitionID) []kafka.ProducerID
 	// SourceRetains reports whether a mirror topic keeps all records that its source keeps. Its own retention configs then have no

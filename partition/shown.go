@@ -50,11 +50,16 @@ func (p *Partition) sparing(policy retain.Policy) (_ retain.Policy, is bool) {
 
 // show stores the log start for clients. It needs the transition lock.
 func (p *Partition) show(start kafka.Offset) error {
+	return p.amendOpen(func(entry *meta.Partition) { entry.ShownStart = start })
+}
+
+// amendOpen stores a change of the entry, if the partition is open. It needs the transition lock.
+func (p *Partition) amendOpen(amend func(*meta.Partition)) error {
 	c := &change{p: p, mutate: func(now meta.Partition) (meta.Partition, error) {
 		if now.Role != meta.RoleOpen {
 			return now, errNothingToDo
 		}
-		now.ShownStart = start
+		amend(&now)
 		return now, nil
 	}}
 	p.owner.storer.store([]*change{c})

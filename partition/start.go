@@ -26,11 +26,22 @@ func (p *Partition) DeleteRecords(to kafka.Offset) (logStart kafka.Offset, err e
 		return kafka.NoOffset, kafka.Errorf(kafka.OffsetOutOfRange, "Offset %d of partition %s is negative or above the high watermark %d.",
 			to, p.name, offsets.HighWatermark)
 	}
+	if err := p.notePurge(to); err != nil {
+		return kafka.NoOffset, err
+	}
 	if err := p.moveStart(to); err != nil {
 		return kafka.NoOffset, err
 	}
 	p.disinherit(to)
 	return p.ConsumerOffsets().LogStart, nil
+}
+
+// notePurge stores the offset of a purge, because the log start alone does not tell a purge from retention (rule K5). It needs the transition lock.
+func (p *Partition) notePurge(to kafka.Offset) error {
+	if notes := p.owner.cfg.NotesPurges; notes == nil || to <= p.Entry().PurgedTo || !notes(p.id.Topic) {
+		return nil
+	}
+	return p.amendOpen(func(entry *meta.Partition) { entry.PurgedTo = to })
 }
 
 // FollowLogStart moves the log start of a mirror to that of the source, at most to its own high watermark (rule D4).

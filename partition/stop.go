@@ -109,6 +109,7 @@ func (p *Partition) stopTransition(link string, fingerprints int, rule GapRule) 
 		now.Generation++
 		now.Epoch = jumpEpoch(max(now.Epoch, stop.Epoch), random)
 		now.Stop, now.Replacing, now.ShownStart = &stop, nil, shown
+		now.PurgedTo = 0
 		now.Lineage = append(neededLineage(now.Lineage, start), meta.Lineage{Start: stop.Offset, Epoch: now.Epoch, Cluster: p.owner.cfg.ClusterID})
 		return now, nil
 	}

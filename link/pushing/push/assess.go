@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/configplan"
-	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
@@ -143,6 +141,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 		a.facts.Follows = keepsSourceState(rec, m)
 		a.facts.Rescued = m.Spared != nil && m.Spared.Severe
 		a.facts.Whole = stored.PolicyOf(rec).Leads
+		a.facts.PurgedTo, a.facts.NoPurge = purgesToRepeat(img, rec), pushplan.NoPurge(t)
 		a.facts.StoppedMs = m.StateMs
 		a.facts.NowMs = nowMs
 		for p := 0; m.Rewind != nil && p < len(m.Rewind.Parts); p++ {
@@ -172,21 +171,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 		Translate: a.asked == pushplan.TranslateOffsets, Compacted: compacted || compactedThere, Earlier: a.earlier, StoppedMs: a.facts.StoppedMs,
 		StoodBy: (stored.PolicyOf(rec).Standby || rec.Merged().Settled) && a.asked != pushplan.TranslateOffsets,
 		Keyed:   compacted || compactedThere || rec.Target.Name == "_schemas", ExpiredMs: expiredMs, Continued: rec.Merged().Continued,
-		OnlyOnSource: kept.OnlyOnSource, OnlyOnTarget: kept.OnlyOnTarget, FindsPurges: a.findsPurges(img)}
-}
-
-// findsPurges is for the failback of a whole link. It leaves out the topics that can begin later here without a purge, and those whose purges the
-// failback repeats by itself.
-func (a *assessment) findsPurges(img *meta.Image) bool {
-	m, link := img.Mirrors[a.topic.ID], img.Links[a.rec.Link]
-	if m == nil || link == nil || !stored.PolicyOf(a.rec).Leads || loss.Purges(a.topic.Name) {
-		return false
-	}
-	start, _ := settings.ParseStart(m.StartSpec)
-	hadAll := start == settings.StartEarliest && m.Seam == nil && configplan.FollowsLogStart(settings.SyncedConfigs(link))
-	size, isSet := configplan.LimitOf(a.topic.Configs, configplan.RetentionBytes)
-	hasSizeLimit := isSet && size != math.MaxInt64
-	return hadAll && !hasSizeLimit && !configplan.Compacts(a.topic.Configs[configplan.CleanupPolicy])
+		OnlyOnSource: kept.OnlyOnSource, OnlyOnTarget: kept.OnlyOnTarget}
 }
 
 // denied returns those of the operations on the target's topic that the principal may not perform.

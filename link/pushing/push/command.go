@@ -190,6 +190,7 @@ func (e *execution) check(img *meta.Image, out *Outcome) *assessment {
 		return nil
 	}
 	out.Method, e.changes[out] = stored.MethodOf(old), change
+	e.describeLatePurge(img, old, out)
 	if next, _ := change(img); next != nil && next.Merged().Discards {
 		out.Changes = append(out.Changes, "Delete the incomplete copy.")
 		return nil
@@ -259,6 +260,7 @@ func (e *execution) apply(old *meta.Push, topic string) (*meta.Push, error) {
 			"is kept.", topic)
 	default:
 		rec.Finish = rec.Finish || verb == Complete || verb == Failback && !e.cmd.Prepare
+		rec.AcceptDifference = rec.AcceptDifference || e.cmd.AcceptDifference
 		rec.NoLock = rec.NoLock || verb == Create && e.cmd.NoLock // the target may have refused the lock
 		if e.cmd.Whole != nil && !stage.ReadOnly() && stored.MethodOf(old).Writes() {
 			rec.Whole, rec.NoLock = cmp.Or(rec.Whole, &meta.PushWhole{}), rec.NoLock || e.cmd.NoLock

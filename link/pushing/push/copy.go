@@ -279,8 +279,7 @@ func storeProgress(j *job, rec *meta.Push) {
 		rec.Parts = progressOf(j)
 	}
 	if stored.StandsBy(rec) {
-		starts := make([]kafka.Offset, len(rec.Parts))
-		copy(starts, rec.Merged().Starts)
+		starts := startsThere(rec, len(rec.Parts))
 		for p := range starts {
 			starts[p] = max(starts[p], j.live.parts[int32(p)].TargetStart)
 		}

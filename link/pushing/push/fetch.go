@@ -14,18 +14,19 @@ import (
 
 // fetchInto copies the ranges of the target's topic into a quarantine topic, byte for byte. It works for a round, and reports whether all is
 // durable.
-func (r *stager) fetchInto(ctx context.Context, j *job, name string) (done bool, _ error) {
-	into, err := r.openCopy(ctx, j, name)
+func (r *stager) fetchInto(ctx context.Context, j *job, name string, ranges []meta.OffsetRange) (done bool, _ error) {
+	into, err := r.openCopy(ctx, j, name, ranges)
 	if err != nil {
 		return false, err
 	}
-	found, err := writer.FetchQuery.Await(ctx, r.leader, leaders.Whole(into), writer.FetchAsked{Login: logins.Login{Name: j.Login}, Target: j.Target, Ranges: j.Ranges})
+	asked := writer.FetchAsked{Login: logins.Login{Name: j.Login}, Target: j.Target, Ranges: ranges}
+	found, err := writer.FetchQuery.Await(ctx, r.leader, leaders.Whole(into), asked)
 	return allFetched(into, found, err)
 }
 
-func (r *stager) openCopy(ctx context.Context, j *job, name string) (*meta.Topic, error) {
-	starts := make([]kafka.Offset, len(j.Ranges))
-	for p, one := range j.Ranges {
+func (r *stager) openCopy(ctx context.Context, j *job, name string, ranges []meta.OffsetRange) (*meta.Topic, error) {
+	starts := make([]kafka.Offset, len(ranges))
+	for p, one := range ranges {
 		starts[p] = one.From
 	}
 	return quarantine.Open(ctx, r.broker, name, j.topic, starts)
@@ -69,7 +70,7 @@ func (r *stager) stageAll(ctx context.Context, jobs []*job) []*job {
 }
 
 func (r *stager) openStaging(ctx context.Context, j *job) (*meta.Topic, error) {
-	into, err := r.openCopy(ctx, j, j.Staging)
+	into, err := r.openCopy(ctx, j, j.Staging, j.Ranges)
 	if err != nil || r.broker.Cluster == nil {
 		return into, err
 	}

@@ -33,6 +33,7 @@ type finisher struct {
 	filler  *filler
 	prober  *prober
 	shaper  *shaper
+	stager  *stager
 	standby *standby
 }
 
@@ -79,6 +80,7 @@ func (r *finisher) handOver(ctx context.Context, target source.Target, jobs []*j
 	jobs = r.filter(ctx, r.withoutBlind(ctx, jobs), func(j *job) (bool, error) { return r.offsetsAreFinal(ctx, j) })
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return true, r.saveDiscarded(ctx, j) })
 	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.fillGap(ctx, target, j) })
+	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.repeatPurge(ctx, target, j) })
 	unsynced, jobs := split(jobs, (*job).keepsGroups)
 	transitions = append(transitions, on(pushplan.OnDone, unsynced, nil)...)
 	jobs = where(jobs, r.commitsHaveSettled)

@@ -94,6 +94,7 @@ func (a *assessment) summarize(f *pushplan.Found, include []string) {
 	}
 	for p, s := range a.facts.Parts {
 		f.Written = f.Written || s.Written
+		f.RepeatsPurge = f.RepeatsPurge || a.facts.PurgesThere(a.plan.Method, p) > 0
 		if !a.facts.Known {
 			f.Unmirrored += int64(max(s.Target.End-s.Target.Start, 0))
 		}

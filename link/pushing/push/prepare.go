@@ -115,7 +115,7 @@ func (r *preparer) planRecreate(ctx context.Context, target source.Target, j *jo
 func (r *preparer) save(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
 	saved := r.filter(ctx, jobs, func(j *job) (bool, error) {
 		if j.Quarantine != "" && !plant.On("deleted-before-saved") {
-			if done, err := r.stager.fetchInto(ctx, j, j.Quarantine); !done {
+			if done, err := r.stager.fetchInto(ctx, j, j.Quarantine, j.Ranges); !done {
 				if err != nil { // the source may have lost them
 					return false, cmp.Or(r.checkSaved(ctx, target, j), err)
 				}

@@ -133,7 +133,7 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	fills := &filler{tracker: t, locker: r.locker, shaper: shapes}
 	prepares := &preparer{tracker: t, assessor: r.assessor, filler: fills, prober: r.prober, shaper: shapes, stager: r.stager}
 	r.copier = &copier{tracker: t, assessor: r.assessor, filler: fills, shaper: shapes, stager: r.stager, standby: r.standby}
-	finishes := &finisher{tracker: t, granter: r.granter, filler: fills, prober: r.prober, shaper: shapes, standby: r.standby}
+	finishes := &finisher{tracker: t, granter: r.granter, filler: fills, prober: r.prober, shaper: shapes, stager: r.stager, standby: r.standby}
 	t.fences.Pushes = r.standby
 	r.work = map[pushplan.Stage]work{pushplan.Locking: r.locker.lock, pushplan.Checking: prepares.check, pushplan.Saving: prepares.save,
 		pushplan.Deleting: prepares.deleteTargets, pushplan.Preparing: r.locker.granted(prepares.prepare),

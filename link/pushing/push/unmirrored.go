@@ -21,6 +21,9 @@ import (
 
 // State and groups follow this cluster, and what only the source has stays where it is (rule F13).
 
+// abortMarkers is for a failover without a gap. The source's own records can then have the offsets of this cluster's markers.
+const abortMarkers = 64
+
 // passes returns meta.PushDetails.Passes.
 func (a *assessment) passes() []meta.OffsetRange {
 	if !a.facts.Whole || a.plan.Method != pushplan.SameOffsets || len(a.facts.Unmirrored().Producers) == 0 {
@@ -35,7 +38,6 @@ func (a *assessment) passes() []meta.OffsetRange {
 
 // unmirrored returns where the source has records of its own, with their markers, by partition. It is nil if it keeps none.
 func (a *assessment) unmirrored() []meta.OffsetRange {
-	const markers = 64 // without a gap, they have the offsets of this cluster's markers
 	if !a.rec.Failback || !a.facts.Known || !slices.ContainsFunc(a.plan.Parts, func(part pushplan.PushPart) bool { return part.Tail != kafka.NoOffset }) {
 		return nil
 	}
@@ -45,7 +47,7 @@ func (a *assessment) unmirrored() []meta.OffsetRange {
 		case s.Tail == kafka.NoOffset:
 			list[p] = meta.OffsetRange{From: s.Stop, To: s.Stop}
 		case a.plan.Method == pushplan.SameOffsets:
-			list[p] = meta.OffsetRange{From: s.Tail, To: min(s.Target.End, max(s.Own, s.Stop+markers))}
+			list[p] = meta.OffsetRange{From: s.Tail, To: min(s.Target.End, max(s.Own, s.Stop+abortMarkers))}
 		default:
 			list[p] = meta.OffsetRange{From: s.Tail, To: s.Target.End}
 		}
@@ -119,7 +121,9 @@ func (r *preparer) saveOverwritten(ctx context.Context, jobs []*job) ([]*job, er
 	saving := where(jobs, saves)
 	done, errs := make([]bool, len(saving)), make([]error, len(saving))
 	const atOnce = 4 // each has the memory of its own waves
-	leaders.AtOnce(r.broker, len(saving), atOnce, func(i int) { done[i], errs[i] = r.stager.fetchInto(ctx, saving[i], saving[i].Merge.Overwritten) })
+	leaders.AtOnce(r.broker, len(saving), atOnce, func(i int) {
+		done[i], errs[i] = r.stager.fetchInto(ctx, saving[i], saving[i].Merge.Overwritten, saving[i].Ranges)
+	})
 	saved := r.filter(ctx, saving, func(j *job) (bool, error) {
 		i := slices.Index(saving, j)
 		return done[i], errs[i]
@@ -164,7 +168,7 @@ func (a *assessment) deletedHere() (hidden, deleted int64) {
 			shown := max(s.Start, states.List[p].ShownStart)
 			hidden += int64(shown - s.Start)
 			if began := a.img.Mirrors[a.topic.ID].StartSpec; began == "" || began == "earliest" { // otherwise, it has never had them
-				deleted += int64(max(min(shown, s.Stop, s.Target.End)-s.Target.Start, 0))
+				deleted += int64(max(min(shown, s.Stop, s.Target.End)-max(s.Target.Start, a.facts.PurgesThere(a.plan.Method, p)), 0))
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
@@ -154,8 +155,10 @@ func stage(ctx context.Context, part leaders.Led, remote source.Partition, own *
 			if ready, err := own.admit(ctx, part, read, deleted, enough); !ready {
 				return false, err
 			}
+		} else {
+			read = withoutPushed(read, end)
 		}
-		if read == nil {
+		if len(read) == 0 {
 			return true, nil
 		}
 		if err := storeFetched(ctx, part, read); err != nil {
@@ -163,6 +166,18 @@ func stage(ctx context.Context, part leaders.Led, remote source.Partition, own *
 		}
 	}
 	return part.Offsets().LogEnd >= end, nil
+}
+
+// withoutPushed ends a response before the pushed records that follow an offset. A quarantine topic must not keep those, because they may be purged.
+func withoutPushed(read batch.Batches, from kafka.Offset) batch.Batches {
+	size := 0
+	for b, err := range read.All() {
+		if err == nil && b.BaseOffset() >= from && b.ProducerID() == pushplan.PushProducer {
+			return read[:size]
+		}
+		size += len(b)
+	}
+	return read
 }
 
 // fetchWhole returns at least one batch.

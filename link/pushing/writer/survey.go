@@ -34,8 +34,6 @@ type Surveyed struct {
 	Keyed     bool  // the keys of unmirrored records matter
 	ExpiredMs int64 // retention.ms lets records up to this timestamp be deleted
 	StoppedMs int64 // as in pushplan.PushFacts
-	// FindsPurges says that only retention.ms or a purge can have moved the log start of this cluster past that of the target.
-	FindsPurges bool `json:",omitempty"`
 	// SkipsHistory lets MatchQuery begin at this cluster's log start, because a move has compared the older records (rule F31).
 	SkipsHistory bool `json:",omitempty"`
 	// OfStandby lets MatchQuery accept the records that a standby keeps (rule B7). It then waits for a mirror topic that ends before its standby,
@@ -153,25 +151,7 @@ func (s *surveyor) run(part leaders.Led, open dial, login logins.Login) (err err
 	if s.Keyed {
 		s.remote = &keeping{Partition: s.remote}
 	}
-	return cmp.Or(s.readUnmirrored(), s.findQuiet(), s.findPurge())
-}
-
-// findPurge looks at the last mirrored batch that only the target has. Retention would not have deleted it here unless it has expired.
-func (s *surveyor) findPurge() error {
-	to := min(s.found.Start, s.found.Stop, s.found.Target.High)
-	if !s.FindsPurges || to <= s.found.Target.Start {
-		return nil
-	}
-	read, _, err := s.remote.Fetch(to-1, kafka.ReadUncommitted)
-	for b, broken := range read.All() {
-		if broken != nil || b.BaseOffset() >= to { // a response can end within a batch
-			break
-		}
-		if b.MaxTimestamp() > s.ExpiredMs {
-			s.found.PurgedTo = to
-		}
-	}
-	return err
+	return cmp.Or(s.readUnmirrored(), s.findQuiet())
 }
 
 // cancelable lets a survey that was dropped leave the quota to the others on its connection.

@@ -13,7 +13,7 @@ import (
 var losses = []sw.Kind{sw.AtRisk, sw.RiskUnknown, sw.AtRiskSinceOpening, sw.StaleSinceRelease, sw.LosesSome, sw.TakesOverAgain, sw.OpensFailed,
 	sw.OpensUnstoppable, sw.OpensDamaged, sw.Rewinds, sw.RewindsReturning, sw.Misses, sw.SetsSuccessorsAside, sw.KeepsLost, sw.MayTear, sw.Unproven,
 	sw.GroupsAhead, sw.Recreates, sw.Appends, sw.KeepsUnrelated, sw.KeepsTransactions, sw.Repairs, sw.Deletes, sw.Revokes,
-	sw.PurgesThere, sw.Saves, sw.ACLsLost, sw.DeletesCopies, sw.IncompleteCopies, sw.DropsGroups, sw.HidesDeleted, sw.TablesIncomplete,
+	sw.RepeatsPurgeThere, sw.PurgesThere, sw.Saves, sw.ACLsLost, sw.DeletesCopies, sw.IncompleteCopies, sw.DropsGroups, sw.HidesDeleted, sw.TablesIncomplete,
 	sw.GroupsUnsynced, sw.GroupsStay, sw.GroupsGoBack, sw.GroupsDoubtful, sw.GroupsBeyond, sw.TargetLacks,
 	sw.TargetLacksTopics, sw.MayTearOnTarget, sw.PassedInput, sw.GapBelowLag, sw.OpensAsOnTarget,
 	sw.LacksSinceSwitch, sw.ReusesOffsets, sw.TearsWithDiverged, sw.GivesUpOld, sw.GivesUpPurged, sw.ReplacesTail, sw.TailsAreSaved, sw.KeepsTails,

@@ -20,8 +20,6 @@ type Survey struct {
 	Stop, Own kafka.Offset
 	Written   bool // this cluster has had records of its own since
 	Recovered bool // it has mirrored records that the target has deleted before their retention time
-	// PurgedTo is the offset below which this cluster has deleted mirrored records before their retention time, if the target has some. Otherwise, it is 0.
-	PurgedTo kafka.Offset `json:",omitempty"`
 
 	Target Bounds // zero if the target lacks the partition
 	// Diverged says how the target's records below Stop differ, and Committed where it has records of a transaction that the failover aborted.
@@ -70,7 +68,10 @@ type PushFacts struct {
 	Removed                    []bool
 	// ShownStarts has the offsets below which this cluster hides the records that the source has deleted, by partition.
 	ShownStarts []kafka.Offset
-	// Follows says that neither was a recovery, so the topic may return to what the source has.
+	// PurgedTo has the purges of this cluster that the failback repeats, by partition. NoPurge says why the source would refuse that, if it would.
+	PurgedTo []kafka.Offset
+	NoPurge  string
+	// Follows says that neither the window nor the failover was a recovery, so the topic may return to what the source has.
 	Follows bool
 	// Rescued says that the link has kept records because their deletion looked like a mistake. That is a recovery in any case.
 	Rescued bool
@@ -230,8 +231,8 @@ func (f PushFacts) refusal(method Method) obstacle.Obstacle {
 			"topic on this cluster, and mirror it again. Adding them there would change the partition of each key.", f.Topic).With(obstacle.AcceptDifference)
 	case method == DiscardWrites:
 		return obstacle.Obstacle{}
-	case f.undoesPurge().Blocks():
-		return f.undoesPurge()
+	case f.undoesPurge(method).Blocks():
+		return f.undoesPurge(method)
 	case f.twoHistories(method).Blocks():
 		return f.twoHistories(method)
 	case f.Failback && !f.Known && method != TranslateOffsets:

@@ -2,7 +2,6 @@ package pushplan
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -33,21 +32,6 @@ func (f PushFacts) undoesRecovery() (none obstacle.Obstacle) {
 			"return to what the source has.", f.Topic, n, why).With(obstacle.AcceptDifference, obstacle.Recreate)
 	}
 	return none
-}
-
-// undoesPurge names the records that were purged on this cluster, and that the failback would give back to the applications (rule K5).
-func (f PushFacts) undoesPurge() (none obstacle.Obstacle) {
-	var purged []string
-	for n, s := range f.Parts {
-		if s.PurgedTo > 0 {
-			purged = append(purged, fmt.Sprintf("partition %d below offset %d", n, s.PurgedTo))
-		}
-	}
-	if len(purged) == 0 || f.AcceptDifference {
-		return none
-	}
-	return obstacle.New(obstacle.UndoesDeletion, "Records of topic '%s' were purged on this cluster, and would return from the source: %s. If the "+
-		"purge was meant, repeat it there with kafka-delete-records.sh.", f.Topic, strings.Join(purged, ", ")).With(obstacle.AcceptDifference, obstacle.Recreate)
 }
 
 // shownFrom returns the log start of a partition for clients. They lose nothing if the source lacks the records below it.

@@ -47,6 +47,7 @@ type Found struct {
 	Expired             []string // groups whose members are removed on the source
 	Keys, Configs       int      // that get the values of this cluster
 	Purges              bool     // as in meta.PushStandby
+	RepeatsPurge        bool     // the source has records that were purged on this cluster, and loses them in the switch
 	Widens, Fillers     bool
 	Written             bool     // this cluster has had records of its own since the failover
 	Groups              []string // whose offsets are committed

@@ -184,6 +184,7 @@ func (f *failback) planTopics() {
 		f.Lines.add(fill)
 	}
 	f.risk(api.RiskLoss, line(PurgesThere, func(a Assessment) bool { return a.Purges }, nil))
+	f.planPurges()
 	line(Cleans, func(a Assessment) bool { return a.Fillers }, nil)
 	f.planGroups(begun)
 	if f.options.NoLock {
@@ -196,6 +197,16 @@ func (f *failback) planTopics() {
 	}
 	f.rec.Rebuilt = f.rec.Rebuilt || f.looksRebuilt()
 	f.reportTopics()
+}
+
+// planPurges includes the failbacks that are running already, because a purge can come after --prepare.
+func (f *failback) planPurges() {
+	var topics []string
+	for _, a := range those(f.Report.Assessed, func(a Assessment) bool { return a.RepeatsPurge && !a.refused() }) {
+		topics = append(topics, a.Topic)
+	}
+	f.Lines.about(RepeatsPurgeThere, topics)
+	f.risk(api.RiskLoss, topics)
 }
 
 func (f *failback) planGroups(begun []Assessment) {

@@ -2,7 +2,10 @@ package switching
 
 // A source that stands by.
 var (
-	PurgesThere = kind("Purge", "the records of {{.Count `topic`}} on the source that are deleted on this cluster: {{.List}}. Quarantine topics keep unmirrored ones")
+	PurgesThere = kind("Purge", "the records of {{.Count `topic`}} on the source that are deleted on this cluster: {{.List}}. "+
+		"Quarantine topics keep unmirrored ones")
+	RepeatsPurgeThere = kind("Purge", "the records of {{.List}} on the source that you have purged on this cluster. The switch deletes their last "+
+		"copy, and saves only unmirrored records. To get them back instead, add --accept-difference")
 	IsReleased  = kind("", "The source{{.SourceLabel}} was released, and is live. This cluster{{.HereLabel}} refuses writes, and does not mirror it.")
 	WasReleased = kind("SOURCE_RELEASED", "'hawser link release' has made the source live. Move all applications there. When this cluster mirrors it "+
 		"again, {{.Do `REPAIR`}} gives it the records that it lacks.")
