@@ -26,7 +26,8 @@ func TestPartitionsShareTheRoomForBursts(t *testing.T) {
 			img.Topics[id] = &meta.Topic{Name: name, Partitions: n}
 			img.Mirrors[id] = &meta.Mirror{SourceTopic: name}
 		}
-		if got := fmt.Sprint(GapsOf(img, link)); got != c.want {
+		g := GapsOf(img, link)
+		if got := fmt.Sprintf("{%d %d %v}", g.Floor, g.MarkedFloor, g.Marked); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

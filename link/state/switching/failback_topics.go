@@ -48,7 +48,9 @@ func (f *failback) assess() bool {
 // values here first, except for schemas. One repair is enough, as in the status, because a producer may have stayed on the source.
 func (f *failback) unrepairedTables() (topics []string) {
 	awaitsRepair := names(f.Topics, func(t Topic) bool {
-		return t.Rec.SourceTopic != config.SchemasTopic && !stored.Recovered(t.Rec) && !stored.RepairedSinceStop(f.Image, t.Rec)
+		seen := f.Seen[t.Name]
+		mayLackRecords := seen.Stranded > 0 || !seen.StrandedKnown // otherwise, the status advises no repair
+		return mayLackRecords && t.Rec.SourceTopic != config.SchemasTopic && !stored.Recovered(t.Rec) && !stored.RepairedSinceStop(f.Image, t.Rec)
 	})
 	for _, a := range f.Assessed {
 		hasPlainRecords := a.Unmirrored > a.Transactional // applications repeat their transactions, so the values here are the right ones
