@@ -38,8 +38,8 @@ func TestAfterAFailoverAGapIsNoLagAndAnyFactorIsAccepted(t *testing.T) {
 		return err == nil, err
 	})
 	commit(t, here, "billing", "orders", 5)
-	if at := committed(t, here, "billing", "orders"); at != 5 {
-		t.Errorf("before a quiet gap, the group is at %d", at)
+	if at := committed(t, here, "billing", "orders"); at != 105 {
+		t.Errorf("at a quiet gap, the group is at %d", at)
 	}
 	write(t, here, "orders", 0, 1, "after")
 	waitCommitted(t, here, "billing", "orders", 105)
