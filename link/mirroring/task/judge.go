@@ -27,8 +27,6 @@ type judge struct {
 	parts    map[kafka.PartitionID]*watchedPart
 	watched  int
 	verdicts verdicts
-	// fixedEpoch has the groups that are known to commit epoch 0 whatever they read.
-	fixedEpoch map[string]bool
 }
 
 // watchedPart is what syncs have seen of a mirror partition.
@@ -82,8 +80,8 @@ func (j *judge) locate(ctx context.Context, src Source, r *round, answers Answer
 	var undated []*hearing
 	for _, h := range hearings {
 		h.log = j.parts[h.id].log(h.bound)
-		if !j.parts[h.id].outdated && h.log.HasFixedEpoch(h.Commit) {
-			j.fixedEpoch[h.group] = true
+		if topic := img.Topics[h.id.Topic]; topic != nil {
+			h.log.MirroredMs = topic.CreatedMs
 		}
 		h.Synced = h.log.Settled(h.Synced, h.judgedMs)
 		if h.log.Locate(h.Commit).Proven < h.Offset && !h.dated && r.begunMs >= h.retryMs {
@@ -135,9 +133,6 @@ func (j *judge) observe(r *round, answers Answers, edits dateEdits) (hearings []
 	if j.parts == nil || j.watched > watchedMax {
 		j.parts, j.watched = map[kafka.PartitionID]*watchedPart{}, 0
 	}
-	if j.fixedEpoch == nil || len(j.fixedEpoch) > watchedMax {
-		j.fixedEpoch = map[string]bool{}
-	}
 	img, nowMs := j.tasks.broker.Metadata.Image(), time.Now().UnixMilli()
 	for group, answer := range answers {
 		for _, c := range answer.List {
@@ -145,7 +140,7 @@ func (j *judge) observe(r *round, answers Answers, edits dateEdits) (hearings []
 			if !is {
 				continue
 			}
-			id, epoch := r.idOf(b.Mirror), j.epochOf(group, answer.EpochOf(c.TopicPartition), b)
+			id, epoch := r.idOf(b.Mirror), max(answer.EpochOf(c.TopicPartition), kafka.NoEpoch)
 			part := j.part(id, b, r.begunMs)
 			keptMs := edits.recall(img, id, group, c.Offset, epoch)
 			w, known := part.groups[group]
@@ -175,14 +170,6 @@ func (j *judge) observe(r *round, answers Answers, edits dateEdits) (hearings []
 		}
 	}
 	return hearings
-}
-
-// epochOf returns the epoch of a commit, unless that says nothing. After a loss, any epoch asks for stronger evidence, so it stays.
-func (j *judge) epochOf(group string, committed kafka.LeaderEpoch, b offsetplan.Bound) kafka.LeaderEpoch {
-	if committed == 0 && j.fixedEpoch[group] && len(b.Losses) == 0 {
-		return kafka.NoEpoch
-	}
-	return max(committed, kafka.NoEpoch)
 }
 
 func (j *judge) forget(id kafka.PartitionID, group string) {

@@ -467,7 +467,7 @@ func (c *consistent) readLogs(ctx context.Context) map[kafka.TopicPartition]posi
 			tp, id := kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p}, kafka.PartitionID{Topic: m.Topic.ID, Partition: p}
 			lost := losses.Until(id, cmp.Or(c.plan.AsOfMs, math.MaxInt64))
 			if oldest, has := committed[tp]; len(lost) > 0 || has && oldest < states[id.Topic][p].LastEpoch {
-				logs[tp], ids[tp] = position.Log{Losses: lost}, id
+				logs[tp], ids[tp] = position.Log{Losses: lost, MirroredMs: m.Topic.CreatedMs}, id
 				ranges = append(ranges, leaders.Range{Topic: id.Topic, First: p, End: p + 1})
 			}
 		}
@@ -475,7 +475,9 @@ func (c *consistent) readLogs(ctx context.Context) map[kafka.TopicPartition]posi
 	epochs, _ := leaders.Epochs(ctx, c.Broker, ranges)
 	for tp, id := range ids {
 		if list, is := epochs[id.Topic][id.Partition]; is {
-			logs[tp] = position.NewLog(logs[tp].Losses, list)
+			log := position.NewLog(logs[tp].Losses, list)
+			log.MirroredMs = logs[tp].MirroredMs
+			logs[tp] = log
 		}
 	}
 	return logs

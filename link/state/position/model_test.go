@@ -45,7 +45,9 @@ func (m *model) present() Log {
 			epochs = append(epochs, Epoch{kafka.EpochStart{Epoch: r.epoch, Start: kafka.Offset(i)}, r.ms, r.seenMs})
 		}
 	}
-	return NewLog(m.losses, epochs)
+	log := NewLog(m.losses, epochs)
+	log.MirroredMs = beginMs
+	return log
 }
 
 // next is where a group continues on Kafka.
@@ -107,7 +109,7 @@ func newModel(seed uint64) *model {
 }
 
 func TestNoGroupSkipsWhatItWouldGetOnKafka(t *testing.T) {
-	var positions, repeats int
+	var positions, repeats, exceptions int
 	for seed := range uint64(20_000) {
 		m := newModel(seed)
 		for kind, g := range m.groups {
@@ -118,21 +120,24 @@ func TestNoGroupSkipsWhatItWouldGetOnKafka(t *testing.T) {
 			r, there := m.present().Locate(g.Commit), m.next(kind)
 			here := min(int(r.Sure), len(m.log))
 			skips := here > there && slices.ContainsFunc(m.log[there:here], func(r record) bool { return !g.got[r.seenMs] })
+			blind := m.unseen && m.clockMs < 0 && g.Epoch == 0 // the loss looks older than the mirror
 			positions++
 			switch {
 			case r.Proven > r.Sure || r.Sure > r.Maybe || r.Maybe > g.Offset:
 				t.Fatalf("seed %d: %+v gives %+v", seed, g.Commit, r)
 			case !m.lost && r.Sure != g.Offset && kind != fixedEpoch && (kind == rightEpoch || m.clockMs <= 0):
 				t.Fatalf("seed %d: without a loss, %+v gives %+v", seed, g.Commit, r)
-			case skips:
+			case skips && (!blind || int(r.Proven) > there):
 				t.Fatalf("seed %d: %+v gives %+v in %+v, but Kafka continues at %d", seed, g.Commit, r, m.present(), there)
+			case skips:
+				exceptions++
 			case here < there && slices.ContainsFunc(m.log[here:there], func(r record) bool { return g.got[r.seenMs] }):
 				repeats++
 			}
 		}
 	}
-	t.Logf("%d positions: %d repeat records", positions, repeats)
-	if repeats*7 > positions { // a third of the groups always commits epoch 0, and those go back whenever they are in doubt
+	t.Logf("%d positions: %d repeat records, and %d skip some without evidence", positions, repeats, exceptions)
+	if repeats*8 > positions { // a third of the groups always commits epoch 0, and those go back whenever they are in doubt
 		t.Error("too many groups repeat records")
 	}
 }
@@ -166,6 +171,7 @@ func TestTheEvidenceOfACommit(t *testing.T) {
 		"an earlier judgement":             {known, Commit{Offset: 120, Epoch: -1, Synced: 110}, exactly(120)},
 		"an old epoch alone":               {unseen, Commit{Offset: 120, Epoch: 4}, doubted},
 		"epoch 0 ends in the mirror":       {unseen, Commit{Offset: 120}, doubted},
+		"it had ended before the mirror":   {Log{Epochs: known.Epochs, MirroredMs: during}, Commit{Offset: 120}, Read{100, 120, 120}},
 		"it was trusted before a restart":  {unseen, Commit{Offset: 120, Synced: 110}, Read{100, 120, 120}},
 		"an old epoch and an old time":     {unseen, at(4, 120, before), doubted},
 		"an old time alone":                {unseen, at(-1, 120, before), doubted},

@@ -4,7 +4,7 @@
 // Invariants:
 //   - A commit beyond a known loss counts only with evidence that it is about the new records. A producer's timestamp is no such evidence.
 //   - Without a known loss, a commit beyond the end of its epoch goes back to that end, unless the group has read on since. Some clients always
-//     commit epoch 0. Their groups go back too, until they have shown that by reading on in any partition (see HasFixedEpoch).
+//     commit epoch 0, so such a commit stays if epoch 0 had ended before the mirror began. Otherwise, each new link would make them repeat the log.
 //   - Proven <= Sure <= Maybe <= the committed offset.
 //
 // For example, the source loses the offsets 100 to 129 of epoch 4 at noon, and writes new records there in epoch 5. A group that has stood at 120
@@ -44,6 +44,8 @@ type Epoch struct {
 type Log struct {
 	Losses []Loss
 	Epochs []Epoch // rising
+	// MirroredMs is the Unix time in ms at which the mirror topic was created.
+	MirroredMs int64
 }
 
 // NewLog returns the log of a mirror partition with all its epochs. An emptied one has lost only what its newer epochs have replaced.
@@ -96,9 +98,10 @@ func (l Log) Locate(c Commit) Read {
 	isInDoubt, goesBack := newer, newer && believable
 	if c.Epoch != kafka.NoEpoch {
 		mayBeStale := c.readsSinceMs() <= next.SeenMs
+		looksFixed := c.Epoch == 0 && next.FirstMs < l.MirroredMs
 		// A known loss may have ended that epoch. The commit has then passed it, or Sure would be there.
 		hasPassedLoss := slices.ContainsFunc(l.Losses, func(loss Loss) bool { return loss.Offset == next.Start && c.Epoch <= loss.LastEpoch })
-		goesBack = goesBack || mayBeStale && !hasPassedLoss
+		goesBack = goesBack || mayBeStale && !looksFixed && !hasPassedLoss
 		isInDoubt = mayBeStale
 	}
 	switch {
@@ -108,13 +111,6 @@ func (l Log) Locate(c Commit) Read {
 		r.Proven = next.Start
 	}
 	return r
-}
-
-// HasFixedEpoch reports whether a commit proves that its client always commits epoch 0: it has read on beyond the end of that epoch. The epochs
-// of that group say nothing, also in its quiet partitions.
-func (l Log) HasFixedEpoch(c Commit) bool {
-	next, is := l.after(0)
-	return c.Epoch == 0 && is && len(l.Losses) == 0 && c.Offset > next.Start && c.readsSinceMs() > next.SeenMs
 }
 
 // InLost returns what a group has read of the records of Losses[n]. commits are its commits in their order, as far as the source has kept them.

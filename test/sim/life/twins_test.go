@@ -72,6 +72,9 @@ func (w *twin) Write(tp kafka.TopicPartition, r twins.Record) kafka.Offset {
 	if err != nil {
 		return kafka.NoOffset
 	}
+	if w.shown == "" {
+		w.lostEndsOf(tp).written(r.Age)
+	}
 	return offset
 }
 
