@@ -88,7 +88,6 @@ func (r *round) append(b batch.Batch) error {
 	r.sequence = batch.AddSequence(r.sequence, n)
 	alone := !r.knownProducer || old
 	r.knownProducer = !old
-	r.producerKeptUntil = time.UnixMilli(b.MaxTimestamp()).Add(r.oldAfter)
 	if alone {
 		return r.drain(0)
 	}

@@ -95,7 +95,6 @@ func (r *round) relay(page compare.Page) error {
 	r.agent, r.AgentError = agentUse{done: done}, ""
 	r.noteRelayed(s, done)
 	now := s.after[done-1] // the agent has not sent the others
-	r.producerKeptUntil = time.Time{}
 	r.markersInDoubt, r.Pushed, r.sequence, r.knownProducer = false, Position{now.next, now.next}, now.sequence, now.knownProducer
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -139,7 +138,7 @@ func (r *round) deleteBefore(to kafka.Offset) error {
 		if err := r.remote.DeleteBefore(to); err != nil {
 			return err
 		}
-		r.start, r.producerKeptUntil = to, time.Time{} // Kafka can forget a producer with its last batch
+		r.start = to
 		r.bounds.Start = to
 	}
 	return nil

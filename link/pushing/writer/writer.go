@@ -115,8 +115,6 @@ type writer struct {
 	served    time.Time    // when the partition last had its turn
 	contacted time.Time    // when the target last told all bounds of its log
 	expected  int32        // the sequence number after the last batch that was written
-	// producerKeptUntil is until when the target is sure to know the producer of that batch. It is zero if that is unknown.
-	producerKeptUntil time.Time
 
 	// attempt numbers the markers. While markersInDoubt is set, some of them may still arrive, so the next ones need another number.
 	attempt        int64
@@ -279,9 +277,6 @@ func (r *round) resume() error {
 	r.bounds = found.Bounds
 	r.sequence = found.Sequence
 	r.knownProducer = found.Known
-	if !found.Known || found.Sequence != r.expected {
-		r.producerKeptUntil = time.Time{}
-	}
 	if !found.Known && found.End <= r.filled.To {
 		r.sequence = sequenceAt(found.End) // so that a cancellation can tell that nobody else has written
 	}

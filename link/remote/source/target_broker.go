@@ -181,8 +181,7 @@ func (l *leader) Exchange(calls []*Call) {
 	l.mark(with(WriteMarkers))
 	l.deleteRecords(with(DeleteRecords))
 	l.listOffsets(with(AskProducer), consumer, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.HighBefore })
-	described := slices.DeleteFunc(with(AskProducer, AskTip), func(c *Call) bool { return c.Producer == kafka.NoProducerID })
-	for some := range slices.Chunk(described, describedAtOnce) {
+	for some := range slices.Chunk(with(AskProducer, AskTip), describedAtOnce) {
 		l.describeProducers(some)
 	}
 	bounded := with(AskBounds, AskProducer)

@@ -19,7 +19,6 @@ type Partition interface {
 	// Producer returns the state of a producer together with the bounds.
 	Producer(id kafka.ProducerID) (Producing, error)
 	// Tip is Producer with fewer requests. Of the offsets, it has only End, which can be newer than the sequence number.
-	// With kafka.NoProducerID, Tip returns only the end.
 	Tip(id kafka.ProducerID) (Producing, error)
 	// Send queues a batch without copying it. Landed returns the offset of the oldest batch that it has not returned yet, once all replicas have
 	// it. Until then, its bytes must not change, and the other requests must not be made.
