@@ -170,8 +170,8 @@ func TestPointInTime_WindowEndsAndOffsetsCanBeChosen(t *testing.T) {
 	w.h.says(1, "mirror failover --as-of 1s "+topic, "has no recovery.window.ms")
 	w.h.says(1, "mirror failover --at-offset 0=0 "+topic, "deleted or compacted")
 	w.h.says(0, "mirror failover --wait --at-offset 0=2 --discard-tail "+topic, "offsets 2 to 2 are discarded")
-	if start, end := Ends(t, w.mirror, topic, 0); start != 1 || end != 2 {
-		t.Errorf("the topic has the offsets from %d to %d, want 1 to 2", start, end)
+	if start, end := Ends(t, w.mirror, topic, 0); start != 1 || end != 103 { // the gap covers the discarded offset, and 100 more
+		t.Errorf("the topic has the offsets from %d to %d, want 1 to 103", start, end)
 	}
 	eventually.Within(t, time.Minute, "the checkpoints are deleted", func() (bool, string) {
 		listed, err := kadm.NewClient(Client(t, w.h.Kafka)).ListTopicsWithInternal(testContext(t))

@@ -45,7 +45,7 @@ func TestFailback_ToAHawserKeepsItsMirrorsAndPushes(t *testing.T) {
 		b.says(0, "mirror verify orders --link from-a", "IDENTICAL")
 		c.says(0, "mirror verify b.orders", "IDENTICAL")
 	}
-	if _, end := Ends(t, Client(t, a.Kafka), topic, 1); end != quiet {
+	if _, end := Ends(t, Client(t, a.Kafka), topic, 1); end != quiet+2*2000 { // its two gaps
 		t.Errorf("the partition without new records ended at offset %d, and now at %d", quiet, end)
 	}
 	b.says(0, "mirror failover orders --wait")

@@ -77,7 +77,7 @@ func TestReplay_BeforeAndAfterAFailback(t *testing.T) {
 		return known && n == 0 && !strings.Contains(out, "RECORDS_STRANDED"), out
 	})
 
-	// Only these come after the failback. Groups read those of the quiet topic anyway.
+	// Only these come after the failback. That also fills the gap of the quiet topic, so its record counts as skipped too.
 	for _, topic := range []string{torn, gap, quiet} {
 		produce(t, w.source, texts(topic, "late", 0, 1)...)
 	}
@@ -87,10 +87,10 @@ func TestReplay_BeforeAndAfterAFailback(t *testing.T) {
 	out := w.h.says(0, "mirror failback --no-lock --wait --recreate --force "+torn)
 	quarantine := regexp.MustCompile(`hawser\.cut\.\S+Z`).FindString(out)
 	w.h.says(0, "mirror replay --dry-run "+quarantine, "Would replay 1 record ", "late-0")
-	w.h.says(0, "mirror replay --link east", "Replayed 2 records of 2 topics")
+	w.h.says(0, "mirror replay --link east", "Replayed 3 records of 3 topics")
 	w.h.says(0, "mirror replay "+quarantine+" "+gap+" "+torn, "Replayed 0 records")
 	wantValues(t, kafka, gap, "mirrored-0 first late-0 live-0 first late-0")
-	wantValues(t, kafka, quiet, "mirrored-0 late-0")
+	wantValues(t, kafka, quiet, "mirrored-0 late-0 late-0")
 	wantValues(t, kafka, torn, "mirrored-0 between-0 live-0 head-0 tail-0 late-0")
 }
 
