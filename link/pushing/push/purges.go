@@ -68,7 +68,7 @@ func (r *finisher) repeatPurge(ctx context.Context, target source.Target, j *job
 	wanted := make([]kafka.Offset, min(len(purgedTo), int(there.Partitions)))
 	for p := range wanted {
 		var isComplete bool
-		wanted[p], isComplete = pushplan.PurgeThere(j.method(), pushplan.PushPart(stored.PartOf(j.Push, int32(p))), purgedTo[p])
+		wanted[p], isComplete = pushplan.PurgeThere(j.method(), stored.PartOf(j.Push, int32(p)), purgedTo[p])
 		if !isComplete {
 			return false, blocked(pushplan.PurgeUndone(j.Target.Name, p, purgedTo[p], pushplan.PurgeTranslated))
 		}
