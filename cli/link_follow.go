@@ -33,11 +33,12 @@ func (a *app) linkFollow() *cobra.Command {
 			return err
 		}
 		p, err := c.FollowSource(ctx, link, rq, mode(dryRun || !yes || rq.NamesNothing()))
-		if mustName := rq.NamesNothing() && !dryRun && len(p.Lines) > 0; err == nil && mustName {
+		wouldDelete := err == nil && !dryRun && len(p.Lines) > 0
+		if wouldDelete && rq.NamesNothing() {
 			writeFollowPlan(a.err, p)
 			return errors.New("nothing was deleted. Name what to give up with --topics, --offsets, --acls or --all")
 		}
-		if err == nil && !dryRun && !yes && len(p.Lines) > 0 {
+		if wouldDelete && !yes {
 			if err := a.confirmFollow(ctx, link, p); err != nil {
 				return err
 			}

@@ -92,7 +92,8 @@ func (t *Tasks) Compare(ctx context.Context, mirrors []stored.Mirror, scope Scop
 func (t *Tasks) mayProveDeletions() bool {
 	img := t.broker.Metadata.Image()
 	log := stored.OffsetsLogOf(img, t.id)
-	return t.guard != nil && !stored.HasLoss(img, t.id) && (log.Whole() || log.IsUnseen() && t.protecting())
+	canTellDeletions := log.Whole() || log.IsUnseen() && t.protecting()
+	return t.guard != nil && !stored.HasLoss(img, t.id) && canTellDeletions
 }
 
 // proof reports whether the positions that the source lacks of so many groups may be deleted here.

@@ -82,8 +82,11 @@ func (l thisCluster) ChangeACLs(ctx context.Context, changes []aclplan.ACLChange
 			out, removed = l.changeCopies(img, chunk, keeps)
 			listed := aclplan.ACLSet(stored.AlsoACLs(img, l.id), true)
 			isListing := func(c aclplan.ACLChange) bool {
+				if c.Remove {
+					return listed[c.ACL]
+				}
 				now := img.ACLs[stored.MetaACL(c.ACL, l.id).Key()]
-				return c.Remove && listed[c.ACL] || !c.Remove && mayList && now != nil && stored.MayShare(img, l.id, now.Link)
+				return mayList && now != nil && stored.MayShare(img, l.id, now.Link)
 			}
 			listing := slices.DeleteFunc(slices.Clone(chunk), func(c aclplan.ACLChange) bool { return !isListing(c) })
 			return append(out, stored.ListAlso(img.Links[l.id], listing, nil)), nil

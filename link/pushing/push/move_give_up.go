@@ -20,7 +20,8 @@ func KeepLocks(ctx context.Context, b *local.Broker, move *meta.Link) error {
 		return nil
 	}
 	isDue := func(p *meta.Push) bool {
-		return stored.Running(p) && p.Merged().Move == move.ID && !p.Merged().KeepsLock && !stored.StageOf(p).Opened()
+		isIncomplete := stored.Running(p) && !stored.StageOf(p).Opened()
+		return isIncomplete && p.Merged().Move == move.ID && !p.Merged().KeepsLock
 	}
 	var due []*meta.Push
 	for _, p := range b.Metadata.Image().Pushes {

@@ -43,7 +43,9 @@ func (r *tracker) storeRefusedConfigs(ctx context.Context, jobs []*job, found ma
 	img := r.broker.Metadata.Image()
 	answered := where(jobs, func(j *job) bool {
 		m, t := img.Mirrors[j.Topic], found[j.Target.Name]
-		if j.Merged().ConfigsCompared || j.Finish || m == nil || m.Shape == nil || !r.continuesFirst(j, t) {
+		isDue := !j.Merged().ConfigsCompared && !j.Finish
+		knowsLiveConfigs := m != nil && m.Shape != nil
+		if !isDue || !knowsLiveConfigs || !r.continuesFirst(j, t) {
 			return false
 		}
 		_, unasked := r.keptByFirst(j, t)

@@ -27,7 +27,9 @@ func (r *tracker) dropDeletedGroups(ctx context.Context, target source.Target, j
 	if pair == nil || stored.HasLoss(img, pair.ID) {
 		return nil
 	}
-	if log := stored.OffsetsLogOf(img, pair.ID); log.LostMs != 0 || needsProof && !log.Whole() && !log.IsUnseen() {
+	log := stored.OffsetsLogOf(img, pair.ID)
+	canTellDeletions := log.Whole() || log.IsUnseen()
+	if log.LostMs != 0 || needsProof && !canTellDeletions {
 		return nil
 	}
 	live, err := r.link.SourceOf(pair.ID)

@@ -52,12 +52,16 @@ func (r *Runner) sampleStandby(ctx context.Context) {
 
 // isSampled reports whether a push has the given run, and its topic should be equal on both Kafkas. rec can be nil.
 func (r *Runner) isSampled(img *meta.Image, rec *meta.Push, run kafka.TopicID) bool {
-	if rec == nil || rec.Run != run || !stored.PolicyOf(rec).Final || stored.StageOf(rec) != pushplan.Copying || rec.Error != "" {
+	if rec == nil || rec.Run != run || !stored.PolicyOf(rec).Final {
 		return false
 	}
 	m := img.Mirrors[rec.Topic]
-	isMirrored := m != nil && img.Topics[rec.Topic] != nil && m.State == mirror.Active.String() && m.Overlap == nil
-	return isMirrored && !stored.InFirstCopy(rec) && !stored.StepOf(img, m.Link).Open()
+	if m == nil || img.Topics[rec.Topic] == nil {
+		return false
+	}
+	isMirrored := m.State == mirror.Active.String() && m.Overlap == nil
+	isCopied := stored.StageOf(rec) == pushplan.Copying && rec.Error == "" && !stored.InFirstCopy(rec)
+	return isMirrored && isCopied && !stored.StepOf(img, m.Link).Open()
 }
 
 // randomPlace gives each partition the same chance.

@@ -51,7 +51,9 @@ func (r *shaper) noteUndoneRetention(ctx context.Context, j *job, t pushplan.Tar
 	for name, was := range before.there {
 		_, isReset := changes[name]
 		isSameOnLive := before.live[name] == j.topic.Configs[name]
-		isShortened = isShortened || isReset && isSameOnLive && configplan.DeletesMore(name, was, t.Configs[name])
+		if isReset && isSameOnLive && configplan.DeletesMore(name, was, t.Configs[name]) {
+			isShortened = true
+		}
 	}
 	if !isShortened || r.broker.Metadata.RequireUpgraded(ctx) != nil {
 		return

@@ -92,7 +92,8 @@ func (r *standby) timeBetweenPoints(jobs []*job) time.Duration {
 
 // awaitsFirstPoint reports whether a new copy on a running standby has not got the offsets of its groups yet. It needs tracker.mu.
 func (r *tracker) awaitsFirstPoint(rec *meta.Push, l *live) bool {
-	isNewCopy := stored.PolicyOf(rec).Final && !rec.Merged().Continued && r.pair.firstPointMs != 0 && rec.SinceMs > r.pair.firstPointMs
+	beganAfterFirstPoint := r.pair.firstPointMs != 0 && rec.SinceMs > r.pair.firstPointMs
+	isNewCopy := stored.PolicyOf(rec).Final && !rec.Merged().Continued && beganAfterFirstPoint
 	return isNewCopy && !l.hasPoint
 }
 

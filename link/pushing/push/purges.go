@@ -21,7 +21,8 @@ import (
 func purgesToRepeat(img *meta.Image, rec *meta.Push) (purgedTo []kafka.Offset) {
 	entries := cmp.Or(img.Partitions[rec.Topic], &meta.Partitions{}).List
 	hasPurges := slices.ContainsFunc(entries, func(e meta.Partition) bool { return e.PurgedTo > 0 })
-	if !hasPurges || !stored.PolicyOf(rec).Leads || rec.AcceptDifference || stored.MethodOf(rec) == pushplan.DiscardWrites {
+	wantsThemBack := rec.AcceptDifference || stored.MethodOf(rec) == pushplan.DiscardWrites
+	if !hasPurges || !stored.PolicyOf(rec).Leads || wantsThemBack {
 		return nil
 	}
 	for _, entry := range entries {

@@ -56,7 +56,8 @@ func (g *Guard) followsUsers(img *meta.Image) bool {
 
 func (g *Guard) followUsers(ctx context.Context) error {
 	img, live, standby := g.Broker.Metadata.Image(), g.Link.Live(), g.Link.Standby()
-	if !g.followsUsers(img) || stored.OwnersOf(img, g.ID).StandbyWasLive || live == nil || standby == nil {
+	hasBothKafkas := live != nil && standby != nil
+	if !g.followsUsers(img) || stored.OwnersOf(img, g.ID).StandbyWasLive || !hasBothKafkas {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, askMax)
