@@ -197,7 +197,7 @@ func (r *repairRun) viewRecords(ctx context.Context, quarantines []string) error
 	var rows []replayedRow
 	var total int64
 	for _, one := range found {
-		if one.ErrorMessage != "" && one.Skipped == "" {
+		if one.ErrorMessage != "" {
 			return fmt.Errorf("cannot list the records of topic %q: %s", one.TopicName, one.ErrorMessage)
 		}
 		rows = append(rows, replayedRows(one)...)

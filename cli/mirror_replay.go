@@ -35,19 +35,18 @@ func (a *app) mirrorReplay() *cobra.Command {
 	var rq api.ReplayRequest
 	var dryRun bool
 	var admin adminFlag
-	cmd := &cobra.Command{Use: "replay [topic-1 topic-2 …]", Short: "Write records that only the old side of a failover has to the live topic",
-		Long: "Write committed records that only the old side of a failover has to the end of the live topic, once.\n" +
-			"They can land after newer records of their keys, and double exactly-once results. 'hawser link repair' avoids both.\n" +
-			"Name STOPPED topics, topics that have failed back, or quarantine topics. --link alone means all topics of the link.\n" +
-			"After a failback, the live topic is on the source, and the command writes there.\n" +
-			"The records keep their partition, key, value, headers and timestamp. A repeated command writes only what is still missing.",
+	cmd := &cobra.Command{Use: "replay [topic-1 topic-2 …]", Short: "Repair the records of single topics, or list them",
+		Long: "Write the unmirrored and the lost records of topics to the live side, once, as 'hawser link repair' does.\n" +
+			"The command holds back each record that could harm a reader. It restores no deleted topic, and asks no question.\n" +
+			"--link alone means all topics of the link.\n" +
+			"If you name a quarantine topic whose records were removed on purpose or held back, it writes them all, whoever has read them.",
 		Example: "  hawser mirror replay --link prod --dry-run\n  hawser mirror replay orders payments\n" +
 			"  hawser mirror replay hawser.cut.orders.20261226T140500.000Z"}
 	flags := cmd.Flags()
 	flags.StringVar(&rq.LinkName, "link", "", "`link` whose topics are replayed")
 	flags.BoolVar(&dryRun, "dry-run", false, "list the records, and write nothing")
 	flags.IntVar(&rq.Limit, "limit", statesMost, "with --dry-run, list at most this `number` of records. -o json has their headers and long values.")
-	flags.BoolVar(&rq.OverwriteKeys, "overwrite-keys", false, "also replay into compacted topics, where the records replace newer values of their keys")
+	flags.BoolVar(&rq.OverwriteKeys, "overwrite-keys", false, "in compacted topics, also write the records that replace newer values of their keys")
 	admin.bind(cmd, withoutAdminConfig)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 && rq.LinkName == "" {
@@ -111,17 +110,20 @@ func addReplay(all []api.Replay, next api.Replay) []api.Replay {
 		return append(all, next)
 	}
 	before := all[i]
-	if next.Skipped == "" {
-		next.Records += before.Records
-		for _, p := range before.Partitions {
-			at := slices.IndexFunc(next.Partitions, func(q api.ReplayPartition) bool { return q.PartitionID == p.PartitionID })
-			if at < 0 {
-				next.Partitions = append(next.Partitions, p)
-				continue
-			}
-			next.Partitions[at].FromOffset, next.Partitions[at].Records = p.FromOffset, next.Partitions[at].Records+p.Records
+	next.Records += before.Records
+	next.HeldRecords += before.HeldRecords
+	for _, p := range before.Partitions {
+		at := slices.IndexFunc(next.Partitions, func(q api.ReplayPartition) bool { return q.PartitionID == p.PartitionID })
+		if at < 0 {
+			next.Partitions = append(next.Partitions, p)
+			continue
 		}
+		next.Partitions[at].FromOffset = p.FromOffset
+		next.Partitions[at].Records += p.Records
+		next.Partitions[at].Listed = append(p.Listed, next.Partitions[at].Listed...)
 	}
+	next.More = next.More || before.More
+	next.ErrorMessage = cmp.Or(next.ErrorMessage, before.ErrorMessage)
 	next.Warnings = slices.Compact(slices.Sorted(slices.Values(append(next.Warnings, before.Warnings...))))
 	all[i] = next
 	return all
@@ -129,9 +131,7 @@ func addReplay(all []api.Replay, next api.Replay) []api.Replay {
 
 func replayedRecords(all []api.Replay) (n int64) {
 	for _, r := range all {
-		if r.Skipped == "" {
-			n += r.Records
-		}
+		n += r.Records
 	}
 	return n
 }
@@ -151,17 +151,14 @@ func (a *app) printReplays(all []api.Replay, dryRun bool) error {
 	var records []replayedRow
 	var notes causes
 	for _, r := range all {
-		switch {
-		case r.ErrorMessage != "":
+		if r.ErrorMessage != "" {
 			failed = append(failed, r.TopicName)
 			notes.add("", r.TopicName, "failed: "+r.ErrorMessage)
-		case r.Skipped != "":
-			notes.add("", fmt.Sprintf("%s (%d records)", r.TopicName, r.Records), "skipped: "+r.Skipped)
 		}
 		for _, text := range r.Warnings {
 			notes.add("Warning: ", r.TopicName, text)
 		}
-		if r.Records > 0 && r.Skipped == "" {
+		if r.Records > 0 {
 			rows = append(rows, replayRow{r.TopicName, r.Records, len(r.Partitions), cmp.Or(r.QuarantineTopicName, "the source"),
 				liveSide(r)})
 		}
@@ -197,6 +194,9 @@ func (a *app) sayReplays(all []api.Replay, rows []replayRow, records []replayedR
 	}
 	if len(records) > 0 {
 		err = cmp.Or(err, a.say(""), printRows(a, records))
+	}
+	for _, r := range all {
+		n += r.HeldRecords
 	}
 	if len(records) > 0 && int64(len(records)) < n {
 		err = cmp.Or(err, a.say("To list more records, raise --limit."))

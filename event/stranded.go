@@ -24,30 +24,6 @@ func (e RecordsStranded) Line() Line {
 	return line("records_stranded", slog.LevelWarn).of(e.Link, e.Topic).with(slog.Int64("records", e.Records))
 }
 
-// RecordsReplayed means that records which only the old side of a failover had were written to the live topic.
-type RecordsReplayed struct {
-	Link, Topic string
-	Origin      string // the quarantine topic that has them; empty for the source
-	Records     int64
-	OnSource    bool // the live topic is there
-}
-
-func (e RecordsReplayed) String() string {
-	origin, live := "the source", "this cluster"
-	if e.Origin != "" {
-		origin = "topic " + e.Origin
-	}
-	if e.OnSource {
-		live = "the source"
-	}
-	return fmt.Sprintf("%d records of %s were replayed into topic %s on %s.", e.Records, origin, e.Topic, live)
-}
-
-// Line implements Event.
-func (e RecordsReplayed) Line() Line {
-	return line("records_replayed", slog.LevelInfo).of(e.Link, e.Topic).with(slog.Int64("records", e.Records), slog.Bool("on_source", e.OnSource))
-}
-
 // TopicRepaired means that a repair has written records to a live topic, or has held some back.
 type TopicRepaired struct {
 	Link, Topic   string

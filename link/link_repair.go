@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -19,7 +20,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// Replay writes records that only the old side of a failover has to the live topics, or lists them. Any broker can run it.
+// Replay repairs the records of some topics, or lists them. Any broker can run it.
 func (ls *Links) Replay(ctx context.Context, cmd replay.Command) ([]replay.Outcome, error) {
 	img := ls.env.Metadata.Image()
 	if cmd.Link != "" {
@@ -30,8 +31,13 @@ func (ls *Links) Replay(ctx context.Context, cmd replay.Command) ([]replay.Outco
 	if img.Restore.Unconfirmed() && !cmd.ValidateOnly { // the backup does not know what was replayed after it
 		return nil, failure.OfRequest("Nothing is replayed: %s.", meta.RestoreWaits)
 	}
-	outcomes, err := ls.replayer.Run(ctx, cmd)
-	if err != nil {
+	outcomes, err := ls.replayer.Run(ctx, cmd, func(link *meta.Link) error {
+		return cmp.Or(ls.checkCredentials(link, cmd.Configs), ls.refuseOverruled(ctx, link))
+	})
+	switch {
+	case errors.As(err, new(replay.Refusal)):
+		return nil, failure.OfRequest("%v", err)
+	case err != nil:
 		return nil, failure.Refused(err)
 	}
 	return outcomes, nil

@@ -1606,7 +1606,7 @@ paths:
       - $ref: '#/components/parameters/cluster_id'
     post:
       operationId: replayRecords
-      summary: Write records that only the old side of a failover has to the live topics, once (hawser only)
+      summary: Repair the records of some topics, or list them (hawser only)
       description: >-
         Needs ALTER on the cluster, READ on each named topic and WRITE on its live topic. A request works for about 30 s. Send it again while a
         result has more. With validate_only, it counts and lists the records.
@@ -3882,7 +3882,7 @@ components:
               live_on_target: {type: boolean, description: The live topic is on the target of the link}
               records: {type: integer, format: int64}
               more: {type: boolean, description: The request has used up its time}
-              skipped: {type: string, description: Why the records were only counted}
+              held_records: {type: integer, format: int64, description: Wait for their owner's choice}
               error_message: {type: string}
               warnings: {type: array, items: {type: string}}
               partitions:

@@ -121,7 +121,7 @@ func replayRecords(c *call) (err error) {
 		if one.Err != nil && c.audited.failed == "" {
 			c.audited.failed = fmt.Sprintf("%s: %v", one.Topic, one.Err)
 		}
-		if len(rq.TopicNames) == 0 && one.Records() > 0 && one.Skipped == "" && len(c.audited.topics) < auditedMax {
+		if len(rq.TopicNames) == 0 && one.Records() > 0 && len(c.audited.topics) < auditedMax {
 			c.audited.topics = append(c.audited.topics, one.Topic)
 		}
 	}
@@ -130,8 +130,7 @@ func replayRecords(c *call) (err error) {
 
 func replayJSON(o replay.Outcome) api.Replay {
 	out := api.Replay{TopicName: o.Topic, QuarantineTopicName: o.Origin, LiveOnSource: o.OnSource, LiveOnTarget: o.OnTarget, Records: o.Records(),
-		More:    o.More,
-		Skipped: o.Skipped, Warnings: o.Warnings, Partitions: []api.ReplayPartition{}}
+		HeldRecords: o.Held, More: o.More, Warnings: o.Warnings, Partitions: []api.ReplayPartition{}}
 	if o.Err != nil {
 		out.ErrorMessage = o.Err.Error()
 	}

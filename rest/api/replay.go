@@ -10,7 +10,7 @@ const ReplayListMax = 100_000
 type ReplayRequest struct {
 	LinkName   string   `json:"link_name,omitempty"`
 	TopicNames []string `json:"topic_names,omitempty"` // also quarantine topics
-	// OverwriteKeys also replays into compacted topics, where the records replace newer values.
+	// OverwriteKeys also writes the records of compacted topics whose keys have newer records.
 	OverwriteKeys bool         `json:"overwrite_keys,omitempty"`
 	Configs       []ConfigData `json:"configs,omitempty"` // credentials that may write to a live source
 	Limit         int          `json:"limit,omitempty"`   // how many records validate_only lists
@@ -27,8 +27,8 @@ type Replay struct {
 	Partitions          []ReplayPartition `json:"partitions"`
 	// More says that the request has used up its time. Send it again to continue.
 	More bool `json:"more,omitempty"`
-	// Skipped says why the records were only counted.
-	Skipped      string   `json:"skipped,omitempty"`
+	// HeldRecords wait for their owner's choice. Records does not count them.
+	HeldRecords  int64    `json:"held_records,omitempty"`
 	ErrorMessage string   `json:"error_message,omitempty"`
 	Warnings     []string `json:"warnings,omitempty"`
 }

@@ -45,6 +45,8 @@ type debt struct {
 	heldIn   *meta.Topic // guarded by repairRun.holding
 	counts   counts
 	inUse    bool // clients have written to the deleted topic again
+	// isNamed says that a replay asks for records which no repair owes.
+	isNamed bool
 	// unreadOnly leaves out the held-back records that every reader has.
 	unreadOnly bool
 	// limits has the configs of the live topic in a dry run. admitsOld says that the repair lifts those on timestamps.
@@ -183,7 +185,7 @@ func (l ledger) newDebt(kind debtKind, name string, saved *meta.Topic, atMs int6
 	case saved != nil && saved.Partitions > j.topic.Partitions:
 		j.Err = fmt.Errorf("the topic had %d partitions, but has only %d now. Add the others first", saved.Partitions, j.topic.Partitions)
 	case j.mirror != nil:
-		j.Err = j.checkState(l.img, Command{})
+		j.Err = j.checkState(l.img)
 	}
 	return d
 }
@@ -351,6 +353,8 @@ func (l ledger) returnedDebt(name string, u meta.Unmirrored) *debt {
 	return d
 }
 
+var errOneSchemaID = errors.New("these records could give one schema ID to two schemas. Register the missing schemas again")
+
 // heldDebts returns the records that earlier repairs of a topic have held back.
 func (l ledger) heldDebts(name string) (list []*debt) {
 	for _, a := range l.asides[name] {
@@ -360,7 +364,7 @@ func (l ledger) heldDebts(name string) (list []*debt) {
 		d := l.newDebt(heldBack, name, a.Topic, a.AtMs)
 		d.aside = &a
 		if name == config.SchemasTopic {
-			d.Err = errors.New("its held-back records could give one schema ID to two schemas. Register the missing schemas again")
+			d.Err = errOneSchemaID
 		}
 		for _, t := range a.Tails {
 			l.owe(d, owed{span: span{partition: t.Partition, to: noEnd, rescued: true}})

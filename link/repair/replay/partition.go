@@ -2,7 +2,6 @@ package replay
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/hawserio/hawser/kafka"
@@ -13,7 +12,7 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// partitionRun replays one partition.
+// partitionRun reads the records that one partition lacks.
 type partitionRun struct {
 	*run
 	span
@@ -27,19 +26,16 @@ type partitionRun struct {
 
 	open     compare.Open // at the offset mirrored, in a span that is undecided
 	note     note         // of the held-back record that lacking passes on
-	found    Part
-	held     Part
 	warnings []string
-	// keyed says that a record had a key, and unfinished that an open transaction hides the end of the span.
-	keyed, unfinished bool
+	// unfinished says that an open transaction hides the end of the span.
+	unfinished bool
 }
 
 func (p *partitionRun) warn(format string, args ...any) {
 	p.warnings = append(p.warnings, fmt.Sprintf("Partition %d: ", p.partition)+fmt.Sprintf(format, args...))
 }
 
-// writes is false for a dry run, and for records that are only counted.
-func (p *partitionRun) writes() bool { return !p.ValidateOnly && p.job.refusal == "" }
+func (p *partitionRun) writes() bool { return !p.ValidateOnly }
 
 func (p *partitionRun) local(topic kafka.TopicID) (*reader, error) {
 	return open(localLog{p.ctx, p.Broker, kafka.PartitionID{Topic: topic, Partition: p.partition}}, p.late)
@@ -69,14 +65,11 @@ func (p *partitionRun) openLive() (err error) {
 	case p.live != nil:
 		return nil
 	case p.job.OnSource:
-		p.live, err = p.remote(p.writes() || p.repairs)
+		p.live, err = p.remote(true)
 	case p.job.moved != nil:
 		p.live, err = p.openTarget()
 	default:
 		p.live, err = p.local(p.job.topic.ID)
-	}
-	if err == nil {
-		p.liveEnd = p.live.High
 	}
 	return err
 }
@@ -86,7 +79,7 @@ func (p *partitionRun) openOwn() (err error) {
 		return nil
 	}
 	var own *reader
-	if (p.released || p.repairs && p.rescued) && p.job.OnSource {
+	if (p.released || p.rescued) && p.job.OnSource {
 		own, err = p.remote(false) // the mirror topic may still be fetching
 	} else if p.purged && p.job.moved != nil {
 		own, err = p.openTarget()
@@ -102,7 +95,7 @@ func (p *partitionRun) openOwn() (err error) {
 func (p *partitionRun) openOrigin() (err error) {
 	switch {
 	case p.job.quarantine != nil:
-		if p.origin, err = p.local(p.job.quarantine.ID); err == nil && p.repairs {
+		if p.origin, err = p.local(p.job.quarantine.ID); err == nil {
 			p.origin, err = p.withHistory(p.origin)
 		}
 	case p.job.inTopic:
@@ -123,50 +116,6 @@ func (p *partitionRun) close() {
 			t.Close()
 		}
 	}
-}
-
-func (p *partitionRun) work() error {
-	if err := p.openOrigin(); err != nil {
-		return err
-	}
-	defer p.close()
-	defer p.tellForgotten()
-	first, err := p.bound()
-	if err != nil || first >= p.to {
-		return err
-	}
-	if err := p.findOpen(); err != nil {
-		return err
-	}
-	next, err := p.resume(first)
-	if err != nil {
-		return err
-	}
-	if next < p.origin.Start && p.job.quarantine == nil {
-		p.warn("the source has deleted the offsets %d to %d.", next, min(p.origin.Start, p.to)-1)
-	}
-	err = p.origin.committed(next, p.to).Batches(func(b batch.Batch) (bool, error) {
-		if err := p.takeBatch(b, next); err != nil {
-			return false, err
-		}
-		next = max(next, b.NextOffset())
-		if p.late() {
-			return false, errTime
-		}
-		return true, nil
-	})
-	if err == nil {
-		next = max(next, p.to)
-	} else if !errors.Is(err, errTime) {
-		return err
-	}
-	if p.held.Records > 0 {
-		return p.end(p.held.From)
-	}
-	if failed := p.end(next); failed != nil {
-		return failed
-	}
-	return err
 }
 
 // bound gives the span its end, and returns its first offset.
@@ -205,16 +154,6 @@ func (p *partitionRun) bound() (first kafka.Offset, err error) {
 		first = min(first, a.FirstOffset)
 	}
 	return first, err
-}
-
-func (p *partitionRun) takeBatch(b batch.Batch, from kafka.Offset) error {
-	return p.lacking(b, from, func(record batch.Record) error {
-		if p.holds(b, record) {
-			return nil
-		}
-		p.keyed = p.keyed || record.Key != nil
-		return p.take(b, record)
-	})
 }
 
 // lacking passes on those records of a batch that the live topic lacks.
@@ -321,4 +260,22 @@ func (p *partitionRun) hasBatch(last meta.Fingerprint) (has bool, _ error) {
 
 func fingerprint(b batch.Batch) meta.Fingerprint {
 	return meta.Fingerprint{Base: b.BaseOffset(), Epoch: b.LeaderEpoch(), CRC: b.CRC()}
+}
+
+// findOpen finds the transactions that the failover has aborted here.
+func (p *partitionRun) findOpen() error {
+	if !p.undecided {
+		return nil
+	}
+	p.open = compare.Open{}
+	_, err := p.origin.scan(p.from, p.mirrored, func(b batch.Batch) bool {
+		p.open.Add(b)
+		return true
+	})
+	if w := p.job.mirror.Rewind; w != nil && int(p.partition) < len(w.Parts) {
+		for _, producer := range w.Parts[p.partition].Commits {
+			delete(p.open, producer)
+		}
+	}
+	return err
 }

@@ -27,7 +27,7 @@ type judged struct {
 // counts has the number of records for each reason.
 type counts [delivery.Reasons]int64
 
-// pieceRun repairs one piece of a partition. It selects records and stores its progress as a replay does.
+// pieceRun repairs one piece of a partition.
 type pieceRun struct {
 	*partitionRun
 	delivery.Piece
@@ -217,7 +217,7 @@ func (p *pieceRun) judgeKey(r judged) delivery.Reason {
 		return delivery.Schema
 	case p.debt.undone():
 		return delivery.Rewound
-	case r.Key == nil:
+	case r.Key == nil, p.debt.kind == heldBack, p.repair.overwritesKeys(p.job.topic):
 		return delivery.Lacking
 	case p.sieve.marked(r.Key):
 		return delivery.Outdated
@@ -239,6 +239,7 @@ func (p *pieceRun) flushChunk() error {
 	p.noteRead(p.chunk[len(p.chunk)-1].Offset + 1)
 	var write, hold []batch.Record
 	var notes []note
+	var decided []judged // with their reasons
 	counts, choice := p.counts, p.mark().Choice
 	for _, r := range p.chunk {
 		if p.wasHeld(r.Record) {
@@ -250,6 +251,7 @@ func (p *pieceRun) flushChunk() error {
 			why = delivery.Lacking
 		}
 		counts[why]++
+		decided = append(decided, judged{Record: r.Record, harm: why})
 		switch {
 		case why == delivery.Kept:
 			choice.KeptTo = r.Offset + 1
@@ -279,6 +281,7 @@ func (p *pieceRun) flushChunk() error {
 	} else if len(hold) > 0 {
 		p.foresee(hold, notes)
 	}
+	p.noteLacking(decided)
 	p.counts = counts
 	p.chunk = p.chunk[:0]
 	p.size = 0

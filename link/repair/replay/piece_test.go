@@ -23,7 +23,7 @@ func sifted(t *testing.T, keysMax int, age time.Duration, hole kafka.Offset) *pi
 			live.store(b)
 		}
 	}
-	r := &run{until: time.Now().Add(time.Hour), repairs: true, Command: Command{ValidateOnly: true},
+	r := &run{until: time.Now().Add(time.Hour), ValidateOnly: true,
 		Replayer: &Replayer{Broker: &local.Broker{Now: time.Now}, keysMax: keysMax,
 			Source: func(kafka.TopicID) (source.Client, error) { return cluster{w: origin}, nil },
 			Target: func(kafka.TopicID, map[string]string) (Partitions, error) { return cluster{w: live}, nil }}}

@@ -22,7 +22,7 @@ import (
 func (p *pieceRun) findReaders() (err error) {
 	around, a := &p.repair.around, p.repair.around.accidents[p.debt]
 	f := &p.facts
-	*f = delivery.Partition{Chosen: p.debt.kind == heldBack, Table: configplan.Compacts(p.job.topic.Configs["cleanup.policy"])}
+	*f = delivery.Partition{Chosen: p.debt.kind == heldBack || p.debt.isNamed, Table: configplan.Compacts(p.job.topic.Configs["cleanup.policy"])}
 	if p.debt.kind == deletedTopic {
 		f.Groups = p.owed.rereaders // the others get their positions back
 		f.Unseen = p.debt.inUse && settings.ListedForGap(p.repair.link, p.job.Topic)

@@ -54,6 +54,9 @@ type repairRun struct {
 	cmd Repair
 	out Repaired
 
+	replay   *replayRun // nil unless the command is a replay
+	reported []*debt
+
 	later []stored.Aside // the refills that wait for the other debts of their topics
 
 	history history
@@ -83,21 +86,27 @@ type repairRun struct {
 	standbyGroups sourceGroups
 }
 
+const errRepairing = Refusal("Another repair is running. Run the command again when that has ended.")
+
+func (r *Replayer) newRepair(link *meta.Link, cmd Repair) *repairRun {
+	if len(cmd.Configs) == 0 {
+		cmd.Configs = settings.Admin(link)
+	}
+	return &repairRun{cmd: cmd, ledger: newLedger(r.Broker.Metadata.Image(), link), groupPrefix: settings.GroupPrefixOf(link),
+		run: &run{Replayer: r, Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly}, holding: make(chan struct{}, 1),
+		surveying: make(chan struct{}, 1), choices: map[string]*Choice{}, readTo: map[kafka.PartitionID]kafka.Offset{},
+		out: Repaired{PlanID: planPrefix}}
+}
+
 // Repair works for about 30 s. A broker runs one at a time, which bounds its memory.
 func (r *Replayer) Repair(ctx context.Context, link *meta.Link, cmd Repair) (Repaired, error) {
 	if !r.repairing.TryLock() {
-		return Repaired{}, Refusal("Another repair is running. Run the command again when that has ended.")
+		return Repaired{}, errRepairing
 	}
 	defer r.repairing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, repairMax)
 	defer cancel()
-	if len(cmd.Configs) == 0 {
-		cmd.Configs = settings.Admin(link)
-	}
-	one := &repairRun{cmd: cmd, ledger: newLedger(r.Broker.Metadata.Image(), link), groupPrefix: settings.GroupPrefixOf(link),
-		run: &run{Replayer: r, Command: Command{Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly}, repairs: true}, holding: make(chan struct{}, 1),
-		surveying: make(chan struct{}, 1), choices: map[string]*Choice{}, readTo: map[kafka.PartitionID]kafka.Offset{},
-		out: Repaired{PlanID: planPrefix}}
+	one := r.newRepair(link, cmd)
 	if err := one.check(ctx); err != nil {
 		return Repaired{}, err
 	}
@@ -146,6 +155,9 @@ func checkSettled(img *meta.Image, link kafka.TopicID) error {
 
 // checkUnchanged keeps a repair from writing by an outdated plan.
 func (r *repairRun) checkUnchanged(d *debt, o *owed) error {
+	if r.link.ID.IsZero() { // a topic without a link cannot switch
+		return nil
+	}
 	img := r.Broker.Metadata.Image()
 	if liveOnSource(img, r.link.ID, d.Topic) != d.OnSource || generationOf(img, d.topic.ID, o.partition) != o.generation {
 		return errors.New("the topic has switched or lost records meanwhile. Run the command again")

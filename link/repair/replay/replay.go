@@ -1,8 +1,3 @@
-// Package replay writes records that only the old side of a failover has to the live topic, once. They are on the source of a STOPPED
-// topic, before the gap of a topic that has failed back, or in a quarantine topic. Any broker can run a command: the metadata has the
-// progress, and the live partition refuses a second copy of a batch. See ADR 46.
-//
-// A repair takes the same records, and deleted topics. It holds back those that could do harm, and moves groups. See DESIGN.md.
 package replay
 
 import (
@@ -10,38 +5,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
-	"time"
+	"strings"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/local"
-	"github.com/hawserio/hawser/link/pushing/fence"
-	"github.com/hawserio/hawser/link/recovery/stranded"
-	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/delivery"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
-const (
-	// workTime is when a command begins no more reads, and commandMax when it gives up on those that it has begun.
-	workTime, commandMax = 30 * time.Second, 50 * time.Second
-	// partitionsAtOnce are replayed at the same time. Each holds some MiB.
-	partitionsAtOnce = 8
-	// listedBytes limits the keys, values and headers that a dry run lists.
-	listedBytes = 16 << 20
-)
+// 'hawser mirror replay' is the repair of the records of some topics. Nobody confirms a plan for it, so it restores no deleted topic, no purged
+// record and no ACL. Its dry run also lists the records.
+
+// listedBytes limits the keys, values and headers that a dry run lists.
+const listedBytes = 16 << 20
 
 // Command replays topics, or lists their records.
 type Command struct {
 	Link   string   // with no Topics, all topics of this link
-	Topics []string // STOPPED topics, mirror topics after a failback, or quarantine topics
-	// OverwriteKeys also replays into compacted topics.
+	Topics []string // topics of a link, or quarantine topics
+	// OverwriteKeys also writes the records of compacted topics whose keys have newer records.
 	OverwriteKeys bool
 	Configs       map[string]string // credentials that may write to a live source
 	ValidateOnly  bool
@@ -57,20 +44,20 @@ type Outcome struct {
 	Origin   string
 	OnSource bool
 	OnTarget bool   `json:",omitempty"` // it is on the target of the link
-	Parts    []Part // only those with records
+	Parts    []Part // only those that lack records
+	Held     int64  // records that wait for their owner's choice
 	// More says that the time of the command has ended first. The next one continues.
 	More     bool
-	Skipped  string // why the records were only counted. For a topic that was named, that is an error too
 	Err      error
 	Warnings []string
 }
 
-// Part is the records of one partition. Offsets are those of the origin, and To is exclusive.
+// Part is the records that one partition lacks. Offsets are those of the origin, and To is exclusive. Records counts only the written ones.
 type Part struct {
-	Partition              int32
-	From, To               kafka.Offset
-	Records, Transactional int64
-	Listed                 []batch.Record
+	Partition int32
+	From, To  kafka.Offset
+	Records   int64
+	Listed    []batch.Record
 }
 
 // Records adds up the partitions.
@@ -81,183 +68,274 @@ func (o Outcome) Records() (n int64) {
 	return n
 }
 
-// Replayer runs the commands of this broker.
-type Replayer struct {
-	Broker *local.Broker
-	// Source connects to the other cluster of a link for reading, and Target for writing.
-	Source func(link kafka.TopicID) (source.Client, error)
-	Target func(link kafka.TopicID, credentials map[string]string) (Partitions, error)
-	// Admin connects with exactly these credentials. Without any, they are the link's own.
-	Admin func(link kafka.TopicID, credentials map[string]string) (source.Target, error)
-	// Principal returns the name of credentials on the source, or "".
-	Principal func(ctx context.Context, link kafka.TopicID, credentials map[string]string) string
-	// Footprint returns what sends the temporary changes of a repair.
-	Footprint func(link kafka.TopicID) (*fence.Keeper, error)
-	// MirrorAgain creates the successor of a mirror topic that was set aside.
-	MirrorAgain func(ctx context.Context, name string, was *meta.Mirror)
-	// Late returns what stopped groups have committed on the source of a move, for some moved topics or for all. It can be nil.
-	Late func(ctx context.Context, link *meta.Link, topics []string) ([]LateCommits, error)
-	// Pairs brings over the topics that the old Kafka of a pair has created just before a failover.
-	Pairs PairTopics
-
-	replayed  atomic.Int64
-	repairing sync.Mutex
-	sieves    sieves
-	keysMax   int // replaces the constant in tests
-}
-
-// Replayed counts the records that this broker has replayed since its start.
-func (r *Replayer) Replayed() int64 { return r.replayed.Load() }
-
-// run is one command.
-type run struct {
-	*Replayer
+// replayRun is one command, which has a repair for each link. The mutex of the running repair guards it.
+type replayRun struct {
 	Command
-	until   time.Time
-	repairs bool
-
-	mu                 sync.Mutex // guards the fields below, and the outcomes
-	listed, listedSize int        // records of a dry run, and their bytes
+	listed, listedSize int // records of a dry run, and their bytes
+	outcomes           []Outcome
 }
 
-// Run returns an outcome for each topic that was named, or that has something to tell.
-func (r *Replayer) Run(ctx context.Context, cmd Command) ([]Outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+// Run returns an outcome for each topic that was named, or that has something to tell. mayWrite can refuse the topics of a link.
+func (r *Replayer) Run(ctx context.Context, cmd Command, mayWrite func(*meta.Link) error) ([]Outcome, error) {
+	if !r.repairing.TryLock() {
+		return nil, errRepairing
+	}
+	defer r.repairing.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, repairMax)
 	defer cancel()
-	if !cmd.ValidateOnly {
-		if err := r.prepare(ctx); err != nil {
+	replay := &replayRun{Command: cmd}
+	img := r.Broker.Metadata.Image()
+	byLink := replay.namesByLink(img)
+	for _, name := range slices.Sorted(maps.Keys(byLink)) {
+		// A quarantine topic can outlive its link.
+		link := cmp.Or(img.LinkByName(name), &meta.Link{})
+		one := r.newRepair(link, Repair{Configs: cmd.Configs, ValidateOnly: cmd.ValidateOnly})
+		one.replay = replay
+		err := one.check(ctx)
+		if err == nil && name != "" {
+			err = mayWrite(link)
+		}
+		if err == nil {
+			err = one.replayAll(ctx, byLink[name])
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
-	run := &run{Replayer: r, Command: cmd, until: r.Broker.Now().Add(workTime)}
-	jobs := planJobs(r.Broker.Metadata.Image(), cmd)
-	run.askSources(ctx, jobs)
-	var g errgroup.Group
-	g.SetLimit(partitionsAtOnce)
-	for _, j := range jobs {
-		for _, s := range j.spans {
-			g.Go(func() error {
-				run.replaySpan(ctx, j, s)
-				return nil
-			})
-		}
-	}
-	_ = g.Wait() // each job has its own error
-	run.tellRead(ctx, jobs)
-	var list []Outcome
-	for _, j := range jobs {
-		run.finish(ctx, j)
-		if len(cmd.Topics) > 0 || len(j.Parts) > 0 || j.Err != nil || j.More || j.Skipped != "" || len(j.Warnings) > 0 {
-			list = append(list, j.Outcome)
-		}
-	}
-	return list, nil
+	slices.SortStableFunc(replay.outcomes, func(a, b Outcome) int { return cmp.Compare(a.Topic, b.Topic) })
+	return replay.outcomes, nil
 }
 
-// prepare also removes the records of topics and quarantine topics that are gone.
-func (r *Replayer) prepare(ctx context.Context) error {
-	return r.Broker.Metadata.Update(ctx, func(img *meta.Image) (changes []meta.Change, _ error) {
-		gone := func(id kafka.TopicID) bool { return img.Topics[id] == nil && img.Deletions[id] == nil }
-		for _, rec := range img.Replays {
-			if (gone(rec.Topic) || rec.Aside && gone(rec.Origin)) && len(changes) < stored.BatchMax {
-				changes = append(changes, meta.DeleteReplay(rec))
+// namesByLink returns the topics that the command may replay, and gives each other one an outcome with the reason.
+func (r *replayRun) namesByLink(img *meta.Image) map[string][]string {
+	names := r.Topics
+	if len(names) == 0 {
+		for _, m := range stored.Mirrors(img, img.LinkIDs[r.Link]) {
+			if hasOldSide(img, m.Rec) {
+				names = append(names, m.Topic.Name)
 			}
 		}
-		return changes, nil
+	}
+	byLink := map[string][]string{}
+	for _, name := range distinct(names) {
+		j := &job{Outcome: Outcome{Topic: name}}
+		if j.Err = j.find(img, r.Command); j.Err != nil {
+			r.outcomes = append(r.outcomes, j.Outcome)
+			continue
+		}
+		byLink[j.link] = append(byLink[j.link], name)
+	}
+	return byLink
+}
+
+// hasOldSide reports whether a topic has failed over, or has records in a quarantine topic.
+func hasOldSide(img *meta.Image, m *meta.Mirror) bool {
+	isSaved := func(a stored.Aside) bool { return len(a.Tails) > 0 && img.TopicIDs[a.Name] == m.Topic }
+	return m.LastStop != nil || slices.ContainsFunc(stored.SetAside(img, m.Link), isSaved)
+}
+
+// find looks up the topic that a command names, and checks that it can take records.
+func (j *job) find(img *meta.Image, cmd Command) error {
+	name := j.Topic
+	if meta.IsQuarantine(name) {
+		j.Origin = name
+		j.Topic, _ = img.OriginalOf(name)
+	}
+	if cmd.Permit != nil {
+		if err := cmd.Permit(name, j.Topic); err != nil {
+			return err
+		}
+	}
+	for _, needed := range []string{name, j.Topic} {
+		if img.TopicByName(needed) == nil {
+			return fmt.Errorf("topic '%s' does not exist", needed)
+		}
+	}
+	j.topic = img.TopicByName(j.Topic)
+	j.mirror = img.Mirrors[j.topic.ID]
+	if j.mirror != nil && img.Links[j.mirror.Link] != nil {
+		j.link = img.Links[j.mirror.Link].Name
+		j.OnSource = stored.NewMirror(j.mirror, nil).State.Live()
+	}
+	switch {
+	case cmd.Link != "" && j.link != cmd.Link:
+		return fmt.Errorf("the topic does not belong to link '%s'", cmd.Link)
+	case j.link == "" && j.Origin == "":
+		return errors.New("it is neither a quarantine topic nor a topic of a link")
+	case j.link == "":
+		return nil
+	case j.Origin == "" && !hasOldSide(img, j.mirror):
+		return errors.New("the topic has not failed over, and has lost no records. To replay a quarantine topic, name that")
+	}
+	return j.checkState(img)
+}
+
+// replayAll first delivers the held-back records that the command chooses, because those are the oldest.
+func (r *repairRun) replayAll(ctx context.Context, names []string) error {
+	var owed, removed []*debt
+	for _, name := range r.repairedTopics(names) {
+		owed = append(owed, r.recordDebts(name)...)
+	}
+	for _, name := range names {
+		if !meta.IsQuarantine(name) {
+			owed = append(owed, r.laterDebts(name)...)
+		} else if !r.choosesHeld(name) && !r.isOwed(name) {
+			removed = append(removed, r.removedDebt(name))
+		}
+	}
+	if err := cmp.Or(r.decide(ctx), r.readLimits(ctx, removed)); err != nil {
+		return err
+	}
+	r.pay(ctx, removed)
+	if err := r.payRecords(ctx, owed); err != nil {
+		return err
+	}
+	r.addOutcomes(names)
+	return nil
+}
+
+// repairedTopics returns the topics whose debts the names mean. With OverwriteKeys, it also chooses the held-back records of the compacted ones.
+func (r *repairRun) repairedTopics(names []string) (topics []string) {
+	for _, name := range names {
+		topic := name
+		if meta.IsQuarantine(name) {
+			topic, _ = r.img.OriginalOf(name)
+		} else if r.overwritesKeys(r.img.TopicByName(name)) {
+			r.decided[name] = deliverAll
+		}
+		if topic == name || r.isOwed(name) {
+			topics = append(topics, topic)
+		}
+	}
+	return distinct(topics)
+}
+
+func (r *repairRun) overwritesKeys(topic *meta.Topic) bool {
+	return r.replay != nil && r.replay.OverwriteKeys && configplan.Compacts(topic.Configs[cleanupPolicy])
+}
+
+// choosesHeld reports whether a quarantine topic has held-back records. Whoever names it has chosen to deliver them.
+func (r *repairRun) choosesHeld(quarantine string) bool {
+	topic, _ := r.img.OriginalOf(quarantine)
+	isHeld := slices.ContainsFunc(r.heldDebts(topic), func(d *debt) bool { return d.Origin == quarantine })
+	if isHeld {
+		r.decided[topic] = deliverAll
+	}
+	return isHeld
+}
+
+// isOwed reports whether the repair of its topic takes the records of a quarantine topic.
+func (l ledger) isOwed(quarantine string) bool {
+	topic, _ := l.img.OriginalOf(quarantine)
+	return slices.ContainsFunc(l.recordDebts(topic), func(d *debt) bool { return d.Origin == quarantine })
+}
+
+// recordDebts returns the unmirrored and the lost records of a topic that exists.
+func (l ledger) recordDebts(name string) []*debt {
+	return slices.DeleteFunc(l.debtsOf(name, kafka.TopicID{}), func(d *debt) bool {
+		isLostEnd := d.kind == lostEnd && d.into == nil && !d.obsolete
+		return d.kind != unmirrored && !isLostEnd
 	})
 }
 
-// askSources drops the partitions whose sources end where mirroring stopped. Most do, and one request tells that for all.
-func (r *run) askSources(ctx context.Context, jobs []*job) {
-	byLink := map[kafka.TopicID][]*job{}
-	for _, j := range jobs {
-		if j.Origin == "" && !j.OnSource && len(j.spans) > 0 {
-			byLink[j.mirror.Link] = append(byLink[j.mirror.Link], j)
+// payRecords is the part of a repair that writes records.
+func (r *repairRun) payRecords(ctx context.Context, all []*debt) error {
+	if err := r.findSinks(ctx, all); err != nil {
+		return err
+	}
+	debts := r.askStopped(ctx, slices.Clone(all))
+	for _, d := range all {
+		if r.down != nil && !slices.Contains(debts, d) {
+			d.Err = r.down
+			r.report(d)
 		}
 	}
-	for link, some := range byLink {
-		src, err := r.Source(link)
-		var asked []kafka.TopicPartition
-		for _, j := range some {
-			for _, s := range j.spans {
-				asked = append(asked, kafka.TopicPartition{Topic: j.mirror.SourceTopic, Partition: s.partition})
-			}
-			asked = append(asked, kafka.TopicPartition{Topic: j.mirror.SourceTopic, Partition: j.spans[len(j.spans)-1].partition + 1})
-		}
-		if err != nil {
-			for _, j := range some {
-				j.fail(err)
-			}
+	if err := r.learn(ctx, debts); err != nil {
+		return err
+	}
+	if err := cmp.Or(r.findLostSchemas(ctx, debts), r.readLimits(ctx, debts)); err != nil {
+		return err
+	}
+	r.pay(ctx, debts)
+	return r.settle(ctx, debts)
+}
+
+// noteLacking adds the written and the held-back records to the outcome of their debt. A dry run lists them while there is room.
+func (p *pieceRun) noteLacking(decided []judged) {
+	r := p.repair.replay
+	if r == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, record := range decided {
+		action := record.harm.Action()
+		if action == delivery.Skip {
 			continue
 		}
-		ends := src.Ends(ctx, asked)
-		for _, j := range some {
-			n := len(j.spans) + 1
-			j.narrow(ends[:n])
-			ends = ends[n:]
-			if len(j.spans) == 0 {
-				continue
-			}
-			if follows, err := stranded.Follows(ctx, src, j.mirror.SourceTopic); follows || err != nil {
-				j.fail(err) // a source that mirrors this topic has no records of its own
-			}
+		part := p.debt.partOf(p.partition, record.Offset)
+		part.To = record.Offset + 1
+		if action == delivery.Write {
+			part.Records++
+		} else {
+			p.debt.Held++
+		}
+		if r.ValidateOnly && r.listed < r.Limit && r.listedSize <= listedBytes {
+			r.listed++
+			r.listedSize += sizeOf(record.Record)
+			part.Listed = append(part.Listed, record.Record)
 		}
 	}
 }
 
-func (r *run) late() bool { return r.Broker.Now().After(r.until) }
+func (o *Outcome) partOf(partition int32, from kafka.Offset) *Part {
+	i, exists := slices.BinarySearchFunc(o.Parts, partition, func(p Part, n int32) int { return cmp.Compare(p.Partition, n) })
+	if !exists {
+		o.Parts = slices.Insert(o.Parts, i, Part{Partition: partition, From: from})
+	}
+	return &o.Parts[i]
+}
 
-func (r *run) replaySpan(ctx context.Context, j *job, s span) {
-	p := &partitionRun{run: r, ctx: ctx, job: j, span: s, found: Part{Partition: s.partition}}
-	err := errTime
-	if !r.late() {
-		err = p.work()
+// addOutcomes also gives a named topic one if it lacks nothing.
+func (r *repairRun) addOutcomes(names []string) {
+	told := map[string]bool{}
+	for _, d := range r.reported {
+		o := d.Outcome
+		o.Warnings = slices.Concat(o.Warnings, r.unwritten(d))
+		if len(o.Parts)+len(o.Warnings) == 0 && o.Err == nil && !o.More {
+			continue
+		}
+		o.Warnings = distinct(append(o.Warnings, r.generalWarnings()...))
+		told[o.Topic], told[o.Origin] = true, true
+		r.replay.outcomes = append(r.replay.outcomes, o)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if p.found.Records > 0 {
-		j.Parts = append(j.Parts, p.found)
-	}
-	j.keyed = j.keyed || p.keyed
-	if p.held.Records > 0 {
-		j.held = append(j.held, p.held)
-	}
-	j.Warnings = append(j.Warnings, p.warnings...)
-	if errors.Is(err, errTime) {
-		j.More = true
-	} else if err != nil && j.Err == nil {
-		j.Err = fmt.Errorf("partition %d: %w", s.partition, err)
+	for _, name := range names {
+		if j := (&job{Outcome: Outcome{Topic: name}}); len(r.replay.Topics) > 0 && !told[name] && j.find(r.img, Command{}) == nil {
+			r.replay.outcomes = append(r.replay.outcomes, j.Outcome)
+		}
 	}
 }
 
-// lists reports whether a dry run still has room for a record.
-func (r *run) lists(record batch.Record) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.ValidateOnly || r.listed >= r.Limit || r.listedSize > listedBytes {
-		return false
+// unwritten says why records of a debt are held back or skipped.
+func (r *repairRun) unwritten(d *debt) (texts []string) {
+	for reason, n := range d.counts {
+		why, records := delivery.Reason(reason), explain.Count(int(n), "record")
+		switch {
+		case n == 0 || why == delivery.Lacking:
+		case why.Action() == delivery.Skip:
+			texts = append(texts, fmt.Sprintf("The replay skips %s, because %s.", records, reasonWords[why]))
+		default:
+			texts = append(texts, fmt.Sprintf("The replay holds back %s, because %s. To choose what happens to them, run 'hawser link repair %s'.",
+				records, reasonWords[why], r.link.Name))
+		}
 	}
-	r.listed, r.listedSize = r.listed+1, r.listedSize+sizeOf(record)
-	return true
+	return texts
 }
 
-func (r *run) finish(ctx context.Context, j *job) {
-	j.noteHeld()
-	slices.SortFunc(j.Parts, func(a, b Part) int { return cmp.Compare(a.Partition, b.Partition) })
-	slices.Sort(j.Warnings)
-	switch n := j.Records(); {
-	case n == 0:
-		j.More = j.More && j.refusal == ""
-	case j.refusal != "":
-		j.Skipped, j.More = j.refusal, false
-		if len(r.Topics) > 0 {
-			j.Err = errors.New(j.refusal)
-		}
-	default:
-		j.Warnings = append(j.Warnings, r.readTwice(ctx, j)...)
-		if !r.ValidateOnly {
-			r.replayed.Add(n)
-			r.Broker.Events.Emit(event.RecordsReplayed{Link: j.link, Topic: j.Topic, Origin: j.Origin, Records: n, OnSource: j.OnSource})
-		}
-	}
+// generalWarnings returns those that do not begin with the name of a topic.
+func (r *repairRun) generalWarnings() []string {
+	return slices.DeleteFunc(slices.Clone(r.out.Warnings), func(text string) bool {
+		topic, _, _ := strings.Cut(text, ": ")
+		return r.img.TopicByName(topic) != nil
+	})
 }

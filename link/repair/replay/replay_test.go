@@ -3,7 +3,6 @@ package replay
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/delivery"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/meta/metatest"
@@ -132,6 +132,15 @@ func valuesIn(r *reader) (text string, _ error) {
 	return strings.Join(values, " "), err
 }
 
+// deliver writes the records of a span whoever has read them, and counts them.
+func deliver(t *testing.T, r *run, j *job, s span) (records int64, _ error) {
+	r.until = time.Now().Add(time.Hour)
+	p := &pieceRun{partitionRun: &partitionRun{run: r, ctx: t.Context(), job: j, span: s}, Piece: delivery.Piece{To: noEnd, Later: noEnd},
+		repair: &repairRun{run: r, ledger: ledger{link: &meta.Link{}}}, debt: &debt{job: j, kind: heldBack}, owed: &owed{}}
+	err := p.work()
+	return p.counts[delivery.Lacking], err
+}
+
 func TestAReplayIsOnceWhereverItIsInterrupted(t *testing.T) {
 	m := metatest.New(t)
 	for crashAt, crashed := 1, true; crashed; crashAt++ {
@@ -152,8 +161,7 @@ func TestAReplayIsOnceWhereverItIsInterrupted(t *testing.T) {
 						j.earlier[0] = append(j.earlier[0], *rec)
 					}
 				}
-				(&run{Replayer: r, until: time.Now().Add(time.Hour)}).replaySpan(t.Context(), j, span{from: 1, to: 7, untilPush: true, needsPush: true})
-				return j.Records(), j.Err
+				return deliver(t, &run{Replayer: r}, j, span{from: 1, to: 7, untilPush: true, needsPush: true})
 			}
 			_, err := replay()
 			crashed, w.crashAt = errors.Is(err, errCrash), 0
@@ -197,53 +205,6 @@ func TestAnOpenTransactionDoesNotHideTheRestOfAQuarantineTopic(t *testing.T) {
 	}
 }
 
-func TestWhatIsPlanned(t *testing.T) {
-	link, id := &meta.Link{ID: kafka.NewTopicID(), Name: "l"}, kafka.NewTopicID()
-	failback := func(method pushplan.Method, stage pushplan.Stage, part meta.PushPart) func(*meta.Image) {
-		return func(img *meta.Image) {
-			img.Pushes[meta.PushID(link.ID, id)] = &meta.Push{Link: link.ID, Topic: id, Failback: true, Method: string(method), Stage: string(stage),
-				SinceMs: 2, Parts: []meta.PushPart{part}}
-			if stage == pushplan.Complete {
-				img.Mirrors[id].State = "ACTIVE"
-			}
-		}
-	}
-	rewind := func(w meta.Rewind) func(*meta.Image) {
-		w.Parts = []meta.RewindPart{{To: 10, End: 15}}
-		return func(img *meta.Image) { img.Mirrors[id].Rewind = &w }
-	}
-	for want, change := range map[string]func(*meta.Image){
-		"from 10 aborted":              func(*meta.Image) {},
-		"from 10 aborted ":             rewind(meta.Rewind{Consistent: true}),
-		"from 15 earlier state":        rewind(meta.Rewind{AsOfMs: 1}),
-		"from 10 aborted is compacted": func(img *meta.Image) { img.Topics[id].Configs = map[string]string{"cleanup.policy": "compact,delete"} },
-		"failback of the topic":        failback(pushplan.SameOffsets, pushplan.Draining, meta.PushPart{}),
-		"from 11":                      failback(pushplan.SameOffsets, pushplan.Complete, meta.PushPart{Tail: 11, Target: 99}),
-		"from 8":                       failback(pushplan.TranslateOffsets, pushplan.Complete, meta.PushPart{Tail: 8, Kept: 10, Target: 20}),
-		"":                             failback(pushplan.MirrorAgain, pushplan.Complete, meta.PushPart{Tail: kafka.NoOffset}),
-	} {
-		img := &meta.Image{Links: map[kafka.TopicID]*meta.Link{link.ID: link}, LinkIDs: map[string]kafka.TopicID{"l": link.ID},
-			Topics: map[kafka.TopicID]*meta.Topic{id: {ID: id, Name: "t", Partitions: 1}}, TopicIDs: map[string]kafka.TopicID{"t": id},
-			Mirrors:    map[kafka.TopicID]*meta.Mirror{id: {Topic: id, Link: link.ID, State: "STOPPED", LastStop: &meta.LastStop{AtMs: 1}}},
-			Partitions: map[kafka.TopicID]*meta.Partitions{id: {List: []meta.Partition{{Role: meta.RoleOpen, Stop: &meta.StopPoint{Offset: 10}}}}},
-			Pushes:     map[kafka.TopicID]*meta.Push{}}
-		change(img)
-		j, got := planJobs(img, Command{Link: "l"})[0], ""
-		for _, s := range j.spans {
-			got = fmt.Sprint("from ", s.from, map[bool]string{true: " aborted"}[s.aborted])
-		}
-		rest, is := strings.CutPrefix(want, got)
-		said := strings.Join(j.Warnings, "") + j.refusal
-		if j.Err != nil {
-			said += j.Err.Error()
-		}
-		rest = strings.TrimSpace(rest)
-		if !is || !strings.Contains(said, rest) || rest == "" && said != "" {
-			t.Errorf("want %q, got %q and %q", want, got, said)
-		}
-	}
-}
-
 // A source that loses its log also loses what a failback and earlier replays have written to it.
 func TestARescuedLogIsReplayedWhole(t *testing.T) {
 	w := &world{}
@@ -252,13 +213,12 @@ func TestARescuedLogIsReplayedWhole(t *testing.T) {
 	w.add(pushplan.PushProducer, "of", "the", "outage")
 	earlier := meta.Replay{Origin: kafka.NewTopicID(), From: 1, Done: meta.ReplayMark{Next: 2, Records: 1, Last: fingerprint(w.batches[1])}}
 	for _, list := range [][]meta.Replay{nil, {earlier}} {
-		r := &run{until: time.Now().Add(time.Hour), Replayer: &Replayer{Broker: &local.Broker{Now: time.Now},
-			Source: func(kafka.TopicID) (source.Client, error) { return cluster{w: w}, nil }}}
-		r.ValidateOnly = true
-		j := &job{topic: &meta.Topic{}, mirror: &meta.Mirror{}, earlier: map[int32][]meta.Replay{0: list}}
-		r.replaySpan(t.Context(), j, span{to: noEnd, rescued: true})
-		if j.Records() != 5 || j.Err != nil {
-			t.Errorf("after %d replays, it takes %d of 5 records: %v", len(list), j.Records(), j.Err)
+		r := &run{ValidateOnly: true, Replayer: &Replayer{Broker: &local.Broker{Now: time.Now},
+			Source: func(kafka.TopicID) (source.Client, error) { return cluster{w: w}, nil },
+			Target: func(kafka.TopicID, map[string]string) (Partitions, error) { return cluster{w: &world{}}, nil }}}
+		j := &job{Outcome: Outcome{OnSource: true}, topic: &meta.Topic{}, mirror: &meta.Mirror{}, earlier: map[int32][]meta.Replay{0: list}}
+		if n, err := deliver(t, r, j, span{to: noEnd, rescued: true}); n != 5 || err != nil {
+			t.Errorf("after %d replays, it takes %d of 5 records: %v", len(list), n, err)
 		}
 	}
 }

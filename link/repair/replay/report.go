@@ -98,6 +98,7 @@ func advised(err error) string {
 }
 
 func (r *repairRun) report(d *debt) {
+	r.reported = append(r.reported, d)
 	before := len(r.out.Lines)
 	var held int64
 	for v, n := range d.counts {

@@ -336,6 +336,9 @@ func (r *repairRun) confirmSuccession(ctx context.Context, debts []*debt) error 
 		sizes = sizesOf(ctx, r.next.old)
 		r.tellReplaced(debts, names, sizes)
 	}
+	if len(stored.OwnersOf(r.img, r.link.ID).ACLs) > 0 {
+		r.line("Revoke", "on the live Kafka any access that %s has revoked in its last seconds", old)
+	}
 	r.line("Then", "make %s the standby. That %s.", old, r.replacements(names, sizes))
 	if r.ValidateOnly {
 		return nil

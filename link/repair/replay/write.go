@@ -13,13 +13,11 @@ import (
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
-	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 )
 
-// Each batch is stored as pending before it is sent, and has a producer ID of its own, which follows from its last record. So a later command finds
+// Each batch is stored as pending before it is sent, and has a producer ID of its own. So a later command finds
 // it in the live partition, and that partition refuses a second copy, also one that arrives late.
 
 const (
@@ -29,6 +27,7 @@ const (
 	batchBytes = 512 << 10
 )
 
+// producerOf returns the ID of a pending batch that was stored without one.
 func producerOf(rec meta.Replay, done meta.ReplayMark) kafka.ProducerID {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d %d %v", rec.Topic, rec.Partition, done.Next, done.Last))
 	return firstProducer + kafka.ProducerID(binary.BigEndian.Uint64(sum[:])>>4)
@@ -41,14 +40,12 @@ type writer struct {
 	// done is how far the batches have landed, while stored still has the last one as pending.
 	done *meta.ReplayMark
 	// again is the end of a pending batch that was not found. It may still arrive, so it is sent with the same records. 0 for none.
-	again   kafka.Offset
-	liveEnd kafka.Offset // the next batch lands at or after it
+	again kafka.Offset
 
-	records              []batch.Record
-	codec                batch.Codec
-	last                 meta.Fingerprint
-	size                 int
-	transactional, limit int
+	codec batch.Codec
+	last  meta.Fingerprint
+	size  int
+	limit int
 }
 
 func (w *writer) mark() meta.ReplayMark { return *cmp.Or(w.done, &w.stored.Done) }
@@ -183,83 +180,10 @@ func (p *partitionRun) full(record batch.Record) bool {
 	return p.size+sizeOf(record) > p.batchLimit()
 }
 
-// take adds a record of a batch of the origin to the next batch.
-func (p *partitionRun) take(of batch.Batch, record batch.Record) error {
-	if p.full(record) {
-		if err := p.flush(); err != nil {
-			return err
-		}
-	}
-	if p.lists(record) {
-		p.found.Listed = append(p.found.Listed, compare.Detached(record))
-	}
-	if of.IsTransactional() {
-		p.transactional++
-	}
-	p.records, p.size, p.codec, p.last = append(p.records, record), p.size+sizeOf(record), of.Codec(), fingerprint(of)
-	return nil
-}
-
-func (p *partitionRun) flush() error {
-	p.again = 0
-	if len(p.records) == 0 {
-		return nil
-	}
-	first, n := p.records[0].Offset, int64(len(p.records))
-	done := meta.ReplayMark{Next: p.records[n-1].Offset + 1, Records: p.mark().Records + n, Last: p.last, Batches: p.mark().Batches}
-	if p.writes() {
-		if err := p.send(done); err != nil {
-			return fmt.Errorf("replay the offsets %d to %d: %w", first, done.Next-1, err)
-		}
-	}
-	if p.found.Records == 0 {
-		p.found.From = first
-	}
-	p.found.To, p.found.Records, p.found.Transactional = done.Next, p.found.Records+n, p.found.Transactional+int64(p.transactional)
-	p.records, p.size, p.transactional = nil, 0, 0
-	return nil
-}
-
 // build gives records consecutive offsets, and encodes them.
 func build(spec batch.Spec, records []batch.Record) (batch.Batch, error) {
 	for i := range records {
 		records[i].Offset = spec.BaseOffset + kafka.Offset(i)
 	}
 	return batch.Build(spec, records)
-}
-
-func (p *partitionRun) send(done meta.ReplayMark) error {
-	b, err := build(batch.Spec{LeaderEpoch: kafka.NoEpoch, Codec: p.codec, ProducerID: producerOf(p.stored, done)}, p.records)
-	if err == nil {
-		err = p.openLive()
-	}
-	if err == nil {
-		err = p.storeOwn(p.mark(), &meta.ReplayBatch{Done: done, LiveEnd: p.liveEnd, OnSource: p.job.OnSource})
-	}
-	if err != nil {
-		return err
-	}
-	base, err := p.live.Append(b, func() error { return leaders.Change(p.ctx, p.Broker, func() error { return nil }) })
-	switch {
-	case p.job.OnSource && kafka.CodeOf(err) == kafka.TopicAuthorizationFailed:
-		return fmt.Errorf("%w. Give credentials with WRITE on the topic with --admin-config", err)
-	case err != nil:
-		return err
-	}
-	p.earlier.pass(base, b)
-	p.liveEnd, p.done = max(p.liveEnd, base), &done
-	return nil
-}
-
-// end writes the last batch, and stores that all records below next were replayed.
-func (p *partitionRun) end(next kafka.Offset) error {
-	if p.again > next && next < p.to {
-		return nil // the time has ended within a batch that must be sent whole
-	}
-	if err := p.flush(); err != nil || !p.writes() {
-		return err
-	}
-	done := p.mark()
-	done.Next = max(done.Next, next)
-	return p.storeOwn(done, nil)
 }
