@@ -85,6 +85,9 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 				some(earlier.Locked), release))
 		}
 		target.Owners, successor = earlier.Owners, target
+		if earlier.Owners != nil && len(earlier.Owners.ACLs) > 0 && earlier.StandbyWasLive() {
+			target.Owners.StandbyWasLive = ls.broker.Metadata.RequireUpgraded(ctx) == nil
+		}
 		made.rec.Pair, err = both.Succeed(ctx, earlier, ls.broker.NewID(), fence.UndoName(ls.broker.NewID()))
 		return err
 	})

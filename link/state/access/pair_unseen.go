@@ -19,7 +19,7 @@ type Returned struct {
 func (p *Pair) SharedBy(clusterID string) []aclplan.ACL {
 	shared := entries{}
 	for a, o := range p.Owners {
-		if o.Kind == Both || o == (Owner{Original, clusterID}) || o == (Owner{Neighbor, clusterID}) {
+		if o.Kind == Both || o.Kafka == clusterID && slices.Contains([]Kind{Original, Neighbor, Made}, o.Kind) {
 			shared[a] = true
 		}
 	}
@@ -48,6 +48,31 @@ func (r Returned) Revoked() []aclplan.ACL {
 		isCopy := o.Kind == Both || o == Owner{Made, r.Pair.Standby}
 		return !isCopy || a.Denies() || r.Pair.isHawsers(a) || !revoked.includes(a) || onOld.includes(a)
 	})
+}
+
+// Narrowed returns the revoked ALLOWs that hawser had cut from a pattern of the new live Kafka. That Kafka has no such entry to delete.
+func (r Returned) Narrowed() []aclplan.ACL {
+	gone, _ := r.Compare()
+	onOld, onNew := setOf(r.OnOld), setOf(r.OnNew)
+	return slices.DeleteFunc(gone, func(a aclplan.ACL) bool {
+		o := r.Pair.Owners[a]
+		wasCut := o.Kind == Made && o.Kafka != r.Pair.Standby
+		return !wasCut || a.Denies() || onOld.includes(a) || !onNew.includes(a)
+	})
+}
+
+// Exceptions returns the DENYs that take some of those ALLOWs out of their patterns (see pair_revoked.go). They spare what the old Kafka still
+// allows, and what somebody has allowed on the new one since.
+func (r Returned) Exceptions(narrowed []aclplan.ACL) []aclplan.ACL {
+	isKnown := func(a aclplan.ACL) bool { return r.Pair.Owners[a].Kind != "" }
+	staying := indexOf(slices.Concat(r.OnOld, slices.DeleteFunc(slices.Clone(r.OnNew), isKnown)))
+	d, denies := decision{Facts: Facts{Pair: r.Pair}, there: indexOf(r.OnNew)}, entries{}
+	for _, gone := range narrowed {
+		for _, one := range d.exceptionsFor(gone, staying) {
+			denies[one] = true
+		}
+	}
+	return denies.list()
 }
 
 // Bans returns the DENYs that keep some principals out of the new live Kafka, without those that have an owner already.

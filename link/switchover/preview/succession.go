@@ -167,6 +167,9 @@ func (p *Predecessor) forgetOpened(ctx context.Context, live Side) error {
 	return nil
 }
 
+// StandbyWasLive reports whether the standby was live until the last switch or release, and has not been continued since.
+func (p *Predecessor) StandbyWasLive() bool { return p.newest.Pair.Live == p.newest.Pair.Own }
+
 // Succeed returns the record with which a new link takes over. From is the live Kafka by now. id is new, and so is the name of an undo, which
 // counts only if the old one cannot be used again.
 func (m Move) Succeed(ctx context.Context, p *Predecessor, id kafka.TopicID, newUndo string) (*meta.Pair, error) {
@@ -181,7 +184,7 @@ func (m Move) Succeed(ctx context.Context, p *Predecessor, id kafka.TopicID, new
 		}
 	}
 	var err error
-	if p.newest.Pair.Live == p.newest.Pair.Own {
+	if p.StandbyWasLive() {
 		pair.Copies, err = m.formerOriginals(ctx)
 	} else {
 		pair.Copies, err = m.listedCopies(ctx, p.newest)

@@ -54,10 +54,11 @@ type returned struct {
 	// isSwitched says that the old Kafka is still the source of the link. Otherwise, it is the standby already.
 	isSwitched bool
 	// oldIDs has the topics of the link, with the IDs that they had on the old Kafka. That of a standby is zero if hawser knows none.
-	oldIDs  map[string]kafka.TopicID
-	old     source.Client
-	live    source.Target
-	deleted []aclplan.ACL // on the live Kafka
+	oldIDs map[string]kafka.TopicID
+	old    source.Client
+	live   source.Target
+	// deleted and denied have the ALLOWs that the live Kafka has lost by the comparison, and the DENYs that it has got for patterns.
+	deleted, denied []aclplan.ACL
 	access.Returned
 }
 
@@ -96,9 +97,10 @@ func (c *returned) repeat(ctx context.Context) (none lockout, err error) {
 	if err != nil {
 		return none, unlessUnlisted(err)
 	}
-	revoked, isMass := c.Revoked(), loss.MassOfACLs(c.Compare())
+	revoked, narrowed := c.Revoked(), c.Narrowed()
+	isMass := loss.MassOfACLs(c.Compare())
 	users, err := c.deletedUsers(ctx)
-	if err = unlessUnlisted(err); err != nil || isMass || len(revoked)+len(users) == 0 {
+	if err = unlessUnlisted(err); err != nil || isMass || len(revoked)+len(narrowed)+len(users) == 0 {
 		return none, err
 	}
 	if isRebuilt, err := c.lacksMostTopics(ctx); err != nil || isRebuilt {
@@ -107,9 +109,13 @@ func (c *returned) repeat(ctx context.Context) (none lockout, err error) {
 	if c.deleted, err = c.withoutLostTopics(ctx, revoked); err != nil {
 		return none, err
 	}
+	if narrowed, err = c.withoutLostTopics(ctx, narrowed); err != nil {
+		return none, err
+	}
+	c.denied = c.Exceptions(narrowed)
 	banned, _ := stored.SortUsers(users, c.Pair.Standby, nil)
 	out := lockout{users, c.Bans(banned)}
-	return out, c.change(ctx, out.bans, c.deleted)
+	return out, c.change(ctx, slices.Concat(out.bans, c.denied), c.deleted)
 }
 
 // unlessUnlisted lets a reversal go on if a Kafka does not list its ACLs or users for hawser. The check reports that.
@@ -181,8 +187,10 @@ func (c *returned) withoutLostTopics(ctx context.Context, revoked []aclplan.ACL)
 	onLive, err := topicIDs(ctx, c.live, slices.Sorted(maps.Keys(names)))
 	return slices.DeleteFunc(revoked, func(a aclplan.ACL) bool {
 		had, isOfLink := c.oldIDs[a.Resource]
+		wasCutForDeleted := c.Pair.Owners[a].Kind == access.Made && c.Pair.Owners[a].Kafka != c.Pair.Standby && onLive[a.Resource].IsZero()
 		isNewCopy := !c.isSwitched && isOfLink && onOld[a.Resource] != had // a standby gets a lost topic again at once
-		return a.ResourceType == access.Topic && (onOld[a.Resource].IsZero() || isNewCopy) && !onLive[a.Resource].IsZero()
+		wasLost := (onOld[a.Resource].IsZero() || isNewCopy) && !onLive[a.Resource].IsZero()
+		return a.ResourceType == access.Topic && (wasLost || wasCutForDeleted)
 	}), err
 }
 

@@ -12,7 +12,8 @@ import (
 )
 
 // An emergency opens B, someone revokes an ACL there, and B dies before hawser mirrors it. A second emergency opens A, and replaces the links at
-// once. So B is the standby already when it returns, and the new link makes the comparison of unseen.go. B gets no ACL until then (rule B9).
+// once. So B is the standby already when it returns, and the new link makes the comparison of unseen.go. B gets no ACL until then (rule B9). The
+// same holds after a false alarm, and for a new hawser whose standby was live until a release.
 
 // lookEvery is how often the link asks for such a standby.
 const lookEvery = 2 * time.Second
@@ -90,8 +91,9 @@ func (c *returned) awaitACLSync(ctx context.Context) {
 	defer cancel()
 	here, onLive := c.Returned, aclplan.WithoutACLs(c.OnNew, c.deleted)
 	for {
-		here.OnNew = aclplan.WithoutACLs(stored.SyncedACLs(c.broker.Metadata.Image(), c.id), onLive)
-		if len(here.Revoked()) == 0 || !backoff.Sleep(ctx, restShort) {
+		synced := stored.SyncedACLs(c.broker.Metadata.Image(), c.id)
+		here.OnNew = aclplan.WithoutACLs(synced, onLive)
+		if len(here.Revoked())+len(aclplan.WithoutACLs(c.denied, synced)) == 0 || !backoff.Sleep(ctx, restShort) {
 			return
 		}
 	}
