@@ -141,7 +141,7 @@ func (a *assessment) question(img *meta.Image, nowMs int64) writer.Surveyed {
 		a.facts.Follows = keepsSourceState(rec, m)
 		a.facts.Rescued = m.Spared != nil && m.Spared.Severe
 		a.facts.Whole = stored.PolicyOf(rec).Leads
-		a.facts.PurgedTo, a.facts.NoPurge = purgesToRepeat(img, rec), pushplan.NoPurge(t)
+		a.facts.PurgedTo, a.facts.NoPurge = purgesToRepeat(img, rec), noPurge(rec, t)
 		a.facts.StoppedMs = m.StateMs
 		a.facts.NowMs = nowMs
 		for p := 0; m.Rewind != nil && p < len(m.Rewind.Parts); p++ {

@@ -22,13 +22,21 @@ func purgesToRepeat(img *meta.Image, rec *meta.Push) (purgedTo []kafka.Offset) {
 	entries := cmp.Or(img.Partitions[rec.Topic], &meta.Partitions{}).List
 	hasPurges := slices.ContainsFunc(entries, func(e meta.Partition) bool { return e.PurgedTo > 0 })
 	wantsThemBack := rec.AcceptDifference || stored.MethodOf(rec) == pushplan.DiscardWrites
-	if !hasPurges || !stored.PolicyOf(rec).Leads || wantsThemBack {
+	if !hasPurges || !rec.Failback || wantsThemBack {
 		return nil
 	}
 	for _, entry := range entries {
 		purgedTo = append(purgedTo, entry.PurgedTo)
 	}
 	return purgedTo
+}
+
+// noPurge says why a failback cannot repeat a purge on the source, or is empty.
+func noPurge(rec *meta.Push, there pushplan.Target) string {
+	if !stored.PolicyOf(rec).Leads {
+		return "it deletes their last copy only after a confirmed plan of 'hawser link failback'. You can purge them there yourself"
+	}
+	return pushplan.NoPurge(there)
 }
 
 // startsThere returns the last known log starts of the source in n partitions.
@@ -123,7 +131,7 @@ func purgeThere(ctx context.Context, target source.Target, j *job, there pushpla
 		if err != nil || to <= bounds.Start {
 			return err
 		}
-		if why := pushplan.NoPurge(there); why != "" {
+		if why := noPurge(j.Push, there); why != "" {
 			return blocked(pushplan.PurgeUndone(j.Target.Name, p, wanted[p], why))
 		}
 		return remote.DeleteBefore(to)
