@@ -149,5 +149,8 @@ func (g *Guard) savePurge(ctx context.Context, p *purge, isUrgent bool, save Sav
 	if err != nil {
 		return released{}, err
 	}
+	for n := range live { // the source applies a shorter retention only at its next check, which can come in the middle of the switch
+		live[n].Offset = max(live[n].Offset, p.parts[int32(n)].Due)
+	}
 	return released{starts: stored.ReleasedUpTo(p.Rec, live, saved.Ends), configs: p.configs, savedIn: saved.Quarantine}, nil
 }
