@@ -137,21 +137,22 @@ func MaxLag(lags []Lag) int64 {
 
 // Lag is the lag and RPO of one mirror partition.
 type Lag struct {
-	Partition        int32
-	Records          int64        // at least 0, or LagUnknown. Of a stopped mirror: when it stopped
-	AtLeast          int64        // the last known lag. It equals Records if that is known
-	Unmirrored       int64        // how many of these records were forwarded and acknowledged, at most
-	LastSourceFetch  kafka.Offset // -1 for never
-	Lost             int64
-	State            string // ACTIVE, IN_ERROR, PAUSED …, for people
-	Err              string
-	SourceEnd        kafka.Offset    // the source's high watermark when last heard, exclusive; -1 for never
-	FetchedBytes     int64           // since this broker last began to fetch the partition
-	Traffic          fetcher.Traffic `json:"-"` // only for the check and the status of the link
-	Backlog          fetcher.Backlog `json:"-"` // only for its status
-	Written, EndAsOf time.Time       `json:"-"` // as in fetcher.Status; only for its status
-	GrewAfter        time.Time       `json:"-"` // the same
-	LastContact      time.Time       // last answer of the source without error; zero for never
+	Partition         int32
+	Records           int64        // at least 0, or LagUnknown. Of a stopped mirror: when it stopped
+	AtLeast           int64        // the last known lag. It equals Records if that is known
+	Unmirrored        int64        // how many of these records were forwarded and acknowledged, at most
+	LastSourceFetch   kafka.Offset // -1 for never
+	Lost              int64
+	State             string // ACTIVE, IN_ERROR, PAUSED …, for people
+	Err               string
+	SourceEnd         kafka.Offset    // the source's high watermark when last heard, exclusive; -1 for never
+	FetchedBytes      int64           // since this broker last began to fetch the partition
+	Traffic           fetcher.Traffic `json:"-"` // only for the check and the status of the link
+	Backlog           fetcher.Backlog `json:"-"` // only for its status
+	Written, EndAsOf  time.Time       `json:"-"` // as in fetcher.Status; only for its status
+	GrewAfter         time.Time       `json:"-"` // the same
+	LateSince, LateAt time.Time       `json:"-"` // the same
+	LastContact       time.Time       // last answer of the source without error; zero for never
 	// CaughtUp is the last time for which all records of the source are on this disk, or zero if unknown. Its age is the RPO. Behind is
 	// when the oldest missing record was first seen at the source, or zero if none is missing.
 	CaughtUp, Behind time.Time

@@ -109,7 +109,8 @@ func hear(ls *Links, about ReportAsked) *heard {
 		ahead := asked.Sub(report.At) // the clocks of brokers differ. The time on the way makes a partition a little older, never newer
 		for _, one := range report.Parts {
 			s := &one.Status
-			for _, at := range []*time.Time{&s.LastContact, &s.Since, &s.CaughtUp, &s.Behind, &s.Written, &s.GrewAfter, &s.EndAsOf} {
+			for _, at := range []*time.Time{&s.LastContact, &s.Since, &s.CaughtUp, &s.Behind, &s.Written, &s.GrewAfter, &s.EndAsOf,
+				&s.LateSince, &s.LateAt} {
 				if !at.IsZero() {
 					*at = at.Add(ahead)
 				}

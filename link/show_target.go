@@ -28,7 +28,7 @@ func mirrorFacts(info MirrorInfo, rec *meta.Mirror, now time.Time) board.Mirror 
 		if l.GrewAfter.After(m.GrewAfter) {
 			m.GrewAfter = l.GrewAfter
 		}
-		m.Late = m.Late.With(l.GrewAfter, l.Written, now)
+		m.Late = m.Late.With(l.LateSince, l.LateAt, now)
 		m.Overdue = m.Overdue || l.Records == LagUnknown
 		m.Failing = m.Failing || l.Err != ""
 		m.Lag += min(l.AtLeast, lagMost)

@@ -157,6 +157,7 @@ func (one partView) fill(l *Lag, now time.Time) {
 	l.Backlog = s.Backlog
 	l.Written = s.Written
 	l.GrewAfter = s.GrewAfter
+	l.LateSince, l.LateAt = s.LateSince, s.LateAt
 	l.EndAsOf = cmp.Or(s.EndAsOf, s.LastContact) // it is zero until a response has come in time
 	l.AtLeast, l.Unmirrored = max(s.LagRecords, 0), s.Unmirrored
 	if s.SourceEnd >= 0 && !s.Silent && s.LagRecords >= 0 {

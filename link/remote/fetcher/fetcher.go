@@ -182,6 +182,8 @@ type Status struct {
 	Written time.Time
 	// GrewAfter is the last time after which the source is known to have got a record or marker. It is zero if this broker has not seen it grow.
 	GrewAfter time.Time `json:",omitzero"`
+	// LateAt is when records were last fetched that had waited on the source, and LateSince since when. Prompt records change neither.
+	LateSince, LateAt time.Time `json:",omitzero"`
 	// Unmirrored is how many forwarded records the mirror lacks at most, although they were acknowledged. Package progress sets it.
 	Unmirrored int64
 }

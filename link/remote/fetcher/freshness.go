@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -83,6 +84,18 @@ func (f *freshness) behind(end kafka.Offset) time.Time {
 		if s.end > end {
 			return s.first
 		}
+	}
+	return time.Time{}
+}
+
+// lackedSince returns about since when the source has had an offset; zero for unknown.
+func (f *freshness) lackedSince(offset kafka.Offset) time.Time {
+	since := f.caught
+	for _, s := range f.ends {
+		if s.end > offset {
+			return cmp.Or(since, s.first)
+		}
+		since = s.last
 	}
 	return time.Time{}
 }

@@ -122,6 +122,9 @@ func (r *report) noteResponse(f *Fetched) {
 	}
 }
 
+// lateAfter is how long records can need from a source that does not hold them back, even if it is far away.
+const lateAfter = 2 * time.Second
+
 // noteAppend counts appended batches. last is the offset of their last record.
 func (r *report) noteAppend(last kafka.Offset, all batch.Batches, produced bool) {
 	r.mu.Lock()
@@ -129,6 +132,9 @@ func (r *report) noteAppend(last kafka.Offset, all batch.Batches, produced bool)
 	r.moved = time.Now()
 	if produced {
 		r.status.Written = r.moved
+	}
+	if since := r.fresh.lackedSince(r.status.LastFetched + 1); !since.IsZero() && r.moved.Sub(since) > lateAfter {
+		r.status.LateSince, r.status.LateAt = since, r.moved
 	}
 	r.status.LastFetched = last
 	r.status.FetchedBytes += int64(len(all))

@@ -33,8 +33,6 @@ const (
 	// promptMax is how old the stated end of a source gets while its fetches return without a delay: it dates from the beginning of one fetch, and
 	// holds until the end of the next. Each waits 500 ms by default.
 	promptMax = time.Second
-	// wayMax is how long records can need from a source that does not hold them back, even if it is far away.
-	wayMax = 2 * time.Second
 	// recordsApart is for how long after a record its producer still counts as running at the time of a check.
 	recordsApart = time.Second
 	// syncMax is how long after their fetch records can still be missing from the figures of the target.
@@ -122,14 +120,13 @@ type LateRecords struct {
 	FetchedAt time.Time
 }
 
-// With adds the last records of a partition, if they may have waited. The source has got them after grewAfter, which is zero if that is unknown.
-func (l LateRecords) With(grewAfter, fetchedAt, now time.Time) LateRecords {
-	mayHaveWaited := !grewAfter.IsZero() && fetchedAt.Sub(grewAfter) > wayMax
-	if !mayHaveWaited || now.Sub(fetchedAt) > Fresh {
+// With adds the late records of a partition. Both times are zero if it has had none.
+func (l LateRecords) With(since, fetchedAt, now time.Time) LateRecords {
+	if now.Sub(fetchedAt) > Fresh {
 		return l
 	}
-	if l.Since.IsZero() || grewAfter.Before(l.Since) {
-		l.Since = grewAfter
+	if l.Since.IsZero() || since.Before(l.Since) {
+		l.Since = since
 	}
 	if fetchedAt.After(l.FetchedAt) {
 		l.FetchedAt = fetchedAt
