@@ -317,6 +317,7 @@ func (l *damagedLife) replayRescued() {
 			l.repair()
 		} else {
 			l.try("mirror replay --link dr")
+			l.try("link repair dr --yes --deliver-all .*")
 		}
 		there := l.on(l.home, l.names...)
 		l.note("%d records are in quarantine, and Kafka has %d of all %d", len(saved), len(there), len(l.ledger.entries))

@@ -55,29 +55,29 @@ func TestReplay_BeforeAndAfterAFailback(t *testing.T) {
 	for _, topic := range []string{torn, gap} {
 		produce(t, w.mirror, texts(topic, "live", 0, 1)...)
 	}
+	produce(t, w.mirror, &kgo.Record{Topic: table, Key: []byte("k"), Value: []byte("new")})
 	w.h.waitSays("link check east", "RECORDS_STRANDED")
 	commit(t, w.source, name, gap, 2)
-	w.h.says(0, "mirror replay --link east --dry-run", "Would replay 1 record ", "(2 records): skipped: the records were written in transactions",
-		"skipped: the topic is compacted", "get those again: '"+name+"' 1")
-	w.h.says(0, "mirror replay --dry-run "+torn, "head-0", "tail-0")
+	w.h.says(0, "mirror replay --link east --dry-run", "Would replay 0 records", "head-0", "tail-0", "a group has read them", "their keys have newer records")
+	w.h.says(0, "mirror replay --link east", "Replayed 0 records", "run 'hawser link repair east'")
 	wantValues(t, w.h.Kafka, gap, "mirrored-0 live-0")
-	w.h.says(0, "mirror replay --link east", "Replayed 1 record ")
-	w.h.says(0, "mirror replay "+torn, "Replayed 2 records")
+	w.h.says(0, "link repair east --yes --deliver-all "+torn+"|"+gap, "Wrote 3 records")
 	w.restart()
 	w.h.waitSays("mirror replay --link east", "Replayed 0 records")
 	wantValues(t, w.h.Kafka, torn, "mirrored-0 between-0 live-0 head-0 tail-0")
 	if got := visible(t, w.h.Kafka, gap, 0)[2]; string(got.Key) != "k" || string(got.Headers[0].Value) != "v" || got.Timestamp.UnixMilli() != first.Timestamp.UnixMilli() {
 		t.Errorf("the replayed record is %+v", got)
 	}
-	w.h.says(1, "mirror replay "+table, "Replayed 0 records", "--overwrite-keys")
+	wantValues(t, w.h.Kafka, table, "new")
 	w.h.says(0, "mirror replay --overwrite-keys "+table, "Replayed 1 record ")
+	wantValues(t, w.h.Kafka, table, "new old")
 	eventually.Within(t, time.Minute, "no record is stranded", func() (bool, string) {
 		out, _ := w.h.CLI("link", "check", "east")
 		n, known := w.h.Metric("hawser_mirror_stranded_records", `topic="`+gap+`"`)
 		return known && n == 0 && !strings.Contains(out, "RECORDS_STRANDED"), out
 	})
 
-	// Only these come after the failback. That also fills the gap of the quiet topic, so its record counts as skipped too.
+	// Only these are replayed after the failback. The source keeps those of two topics, so a second copy needs a choice.
 	for _, topic := range []string{torn, gap, quiet} {
 		produce(t, w.source, texts(topic, "late", 0, 1)...)
 	}
@@ -86,11 +86,12 @@ func TestReplay_BeforeAndAfterAFailback(t *testing.T) {
 	fatal(t, err) // a new timestamp is no failure of a replay
 	out := w.h.says(0, "mirror failback --no-lock --wait --recreate --force "+torn)
 	quarantine := regexp.MustCompile(`hawser\.cut\.\S+Z`).FindString(out)
-	w.h.says(0, "mirror replay --dry-run "+quarantine, "Would replay 1 record ", "late-0")
-	w.h.says(0, "mirror replay --link east", "Replayed 3 records of 3 topics")
+	w.h.says(0, "mirror replay --dry-run "+quarantine, "late-0")
+	w.h.says(0, "mirror replay --link east", "Replayed 0 records", "holds back")
+	w.h.says(0, "link repair east --yes --deliver-all "+torn+"|"+gap, "Wrote 2 records")
 	w.h.says(0, "mirror replay "+quarantine+" "+gap+" "+torn, "Replayed 0 records")
 	wantValues(t, kafka, gap, "mirrored-0 first late-0 live-0 first late-0")
-	wantValues(t, kafka, quiet, "mirrored-0 late-0 late-0")
+	wantValues(t, kafka, quiet, "mirrored-0 late-0")
 	wantValues(t, kafka, torn, "mirrored-0 between-0 live-0 head-0 tail-0 late-0")
 }
 
@@ -108,9 +109,11 @@ func TestReplay_IsOnceThroughACrash(t *testing.T) {
 		records = append(records, &kgo.Record{Topic: "orders", Value: fmt.Appendf(nil, "%0900d", i)})
 	}
 	produce(t, Client(t, a.Kafka, kgo.ProducerBatchMaxBytes(1500)), records...)
+	h.says(0, "mirror replay orders", "holds back 60 records")
+	held := regexp.MustCompile(`hawser\.cut\.\S+Z`).FindString(h.says(0, "topic list"))
 	reader, ended := Client(t, h.Kafka, kgo.ConsumeTopics("orders")), make(chan struct{}, 2)
 	replay := func() {
-		out, _ := h.CLI("mirror", "replay", "orders")
+		out, _ := h.CLI("mirror", "replay", held)
 		t.Log(out)
 		ended <- struct{}{}
 	}
@@ -123,7 +126,7 @@ func TestReplay_IsOnceThroughACrash(t *testing.T) {
 	replay()
 	<-ended
 	<-ended
-	h.waitSays("mirror replay orders", "Replayed 0 records")
+	h.waitSays("mirror replay "+held, "Replayed 0 records")
 	if got := valuesOf(visible(t, h.Kafka, "orders", 0)); !slices.Equal(got, valuesOf(records)) {
 		t.Errorf("the topic has %d records, want each of %d once and in order", len(got), len(records))
 	}
@@ -141,7 +144,7 @@ func TestReplay_LeavesARecoveryAloneUnlessItIsNamed(t *testing.T) {
 	h.says(0, "mirror create orders --link east --wait")
 	quarantine := regexp.MustCompile(`hawser\.cut\.\S+Z`).FindString(h.says(0, "mirror failover orders --wait --at-offset 0=1"))
 	produce(t, source, texts("orders", "later", 0, 1)...)
-	h.says(0, "mirror replay --link east", "Replayed 0 records", "orders (1 records): skipped")
+	h.says(0, "mirror replay --link east", "Replayed 0 records")
 	h.says(0, "mirror replay orders", "Replayed 1 record ")
 	h.says(0, "mirror replay "+quarantine, "Replayed 2 records")
 	h.says(0, "link delete east --force")

@@ -134,7 +134,8 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	sameText(t, released, state())
 
 	// A replay adds what Kafka has missed or its groups have passed, but neither the copied records nor the output that was computed again.
-	h.says(0, "mirror replay --link prod", "Replayed 3 records")
+	h.says(0, "mirror replay --link prod")
+	h.says(0, "link repair prod --yes --deliver-all events")
 	h.says(0, "mirror replay --link prod", "Replayed 0 records")
 	sameText(t, "[copied-0 copied-1 copied-2 copied-3 copied-4 missed-0 missed-1 unmirrored-0 unmirrored-0]",
 		fmt.Sprint(slices.Sorted(slices.Values(valuesOf(visible(t, k.Bootstrap(), "events", 0))))))

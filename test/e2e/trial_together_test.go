@@ -136,7 +136,8 @@ func replayAfterFailback(t *testing.T, k *Kafka) {
 	produce(t, producerFor(t, front), texts(p.orders, "after", 0, 1)...)
 	p.says(0, "mirror replay --link east --dry-run", "unmirrored-1")
 	for range 2 {
-		p.CLI("mirror", "replay", "--link", "east") // it refuses the compacted topic
+		p.says(0, "mirror replay --link east")
+		p.says(0, "link repair east --yes --deliver-all "+p.orders)
 		p.sourceHas(p.orders, "[before-0 before-1 unmirrored-0 unmirrored-1 here-0 after-0 unmirrored-0 unmirrored-1]")
 	}
 	sameText(t, "map[tea:1]", fmt.Sprint(lastValues(visible(t, p.source, p.prices, 0))))
