@@ -38,12 +38,15 @@ const (
 // RequireUpgraded asks whether all brokers have this release. It must succeed before a format of Level is stored for the first time, and a
 // command that needs the format is refused with its error. After it has succeeded, the previous release no longer starts.
 func (m *Meta) RequireUpgraded(ctx context.Context) error {
-	if m.memory != nil {
+	if m.memory != nil || m.isUpgraded.Load() {
 		return nil
 	}
 	older, err := m.raiseLevel(ctx, Level)
 	if older != nil {
 		return kafka.Errorf(kafka.InvalidRequest, "Broker %d still runs version %s. Upgrade or stop it, and then try again.", older.NodeID, older.version())
+	}
+	if err == nil {
+		m.isUpgraded.Store(true)
 	}
 	return err
 }

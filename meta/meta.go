@@ -93,6 +93,8 @@ type Meta struct {
 	memory     *attached  // nil unless a Memory takes the place of etcd
 	transfer   bool       // opened for a migration
 	sealer     *sealer
+	// isUpgraded says that Level is stored.
+	isUpgraded atomic.Bool
 	// registration is nil with the embedded etcd.
 	registration *Registration
 	members      atomic.Pointer[members]

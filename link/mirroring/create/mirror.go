@@ -93,6 +93,9 @@ func (c *Mirrors) Create(ctx context.Context, spec MirrorSpec) (*Draft, error) {
 	if spec.Auto && stored.WasPaused(c.Broker.Metadata.Image(), c.ID, name) {
 		made.Mirror.State = mirror.Paused.String()
 	}
+	// Only offset sync needs this field, and a new topic must not wait for the end of a rolling upgrade.
+	wantsFirstEpoch := made.Mirror.SawFirstEpoch && c.Remote.Settings().Offsets.Wanted()
+	made.Mirror.SawFirstEpoch = wantsFirstEpoch && c.Broker.Metadata.RequireUpgraded(ctx) == nil
 	defer c.begin(made.Topic.ID)()
 	if err := c.Store(ctx, made); err != nil {
 		return nil, err

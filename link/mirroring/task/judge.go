@@ -83,6 +83,9 @@ func (j *judge) locate(ctx context.Context, src Source, r *round, answers Answer
 		if topic := img.Topics[h.id.Topic]; topic != nil {
 			h.log.MirroredMs = topic.CreatedMs
 		}
+		if rec := img.Mirrors[h.id.Topic]; rec != nil {
+			h.log.SawFirstEpoch = rec.SawFirstEpoch
+		}
 		h.Synced = h.log.Settled(h.Synced, h.judgedMs)
 		if h.log.Locate(h.Commit).Proven < h.Offset && !h.dated && r.begunMs >= h.retryMs {
 			undated = append(undated, h)

@@ -467,7 +467,7 @@ func (c *consistent) readLogs(ctx context.Context) map[kafka.TopicPartition]posi
 			tp, id := kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: p}, kafka.PartitionID{Topic: m.Topic.ID, Partition: p}
 			lost := losses.Until(id, cmp.Or(c.plan.AsOfMs, math.MaxInt64))
 			if oldest, has := committed[tp]; len(lost) > 0 || has && oldest < states[id.Topic][p].LastEpoch {
-				logs[tp], ids[tp] = position.Log{Losses: lost, MirroredMs: m.Topic.CreatedMs}, id
+				logs[tp], ids[tp] = position.Log{Losses: lost, MirroredMs: m.Topic.CreatedMs, SawFirstEpoch: m.Rec.SawFirstEpoch}, id
 				ranges = append(ranges, leaders.Range{Topic: id.Topic, First: p, End: p + 1})
 			}
 		}
@@ -476,7 +476,7 @@ func (c *consistent) readLogs(ctx context.Context) map[kafka.TopicPartition]posi
 	for tp, id := range ids {
 		if list, is := epochs[id.Topic][id.Partition]; is {
 			log := position.NewLog(logs[tp].Losses, list)
-			log.MirroredMs = logs[tp].MirroredMs
+			log.MirroredMs, log.SawFirstEpoch = logs[tp].MirroredMs, logs[tp].SawFirstEpoch
 			logs[tp] = log
 		}
 	}

@@ -27,7 +27,9 @@ type Topic struct {
 	Partitions int32
 	Replicas   int16 // 0 if unknown
 	Internal   bool
-	Err        error // kafka.Error: UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED …
+	// IsYoung says that all its partitions still have their first leader epoch.
+	IsYoung bool
+	Err     error // kafka.Error: UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED …
 }
 
 // Topics returns the topics with these names, or all topics for nil.
@@ -94,6 +96,7 @@ func readTopics(answer *kmsg.MetadataResponse) (list []Topic) {
 			Shown:      shownID(&t),
 			Partitions: int32(len(t.Partitions)),
 			Replicas:   ReplicasOf(t.Partitions),
+			IsYoung:    !slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.LeaderEpoch != 0 }),
 			Internal:   t.IsInternal || topicplan.Temporary(*t.Topic),
 			Err:        answered(t.ErrorCode, "topic '%s'", *t.Topic),
 		})

@@ -46,7 +46,7 @@ func (m *model) present() Log {
 		}
 	}
 	log := NewLog(m.losses, epochs)
-	log.MirroredMs = beginMs
+	log.MirroredMs, log.SawFirstEpoch = beginMs, true
 	return log
 }
 
@@ -109,7 +109,7 @@ func newModel(seed uint64) *model {
 }
 
 func TestNoGroupSkipsWhatItWouldGetOnKafka(t *testing.T) {
-	var positions, repeats, exceptions int
+	var positions, repeats int
 	for seed := range uint64(20_000) {
 		m := newModel(seed)
 		for kind, g := range m.groups {
@@ -120,23 +120,20 @@ func TestNoGroupSkipsWhatItWouldGetOnKafka(t *testing.T) {
 			r, there := m.present().Locate(g.Commit), m.next(kind)
 			here := min(int(r.Sure), len(m.log))
 			skips := here > there && slices.ContainsFunc(m.log[there:here], func(r record) bool { return !g.got[r.seenMs] })
-			blind := m.unseen && m.clockMs < 0 && g.Epoch == 0 // the loss looks older than the mirror
 			positions++
 			switch {
 			case r.Proven > r.Sure || r.Sure > r.Maybe || r.Maybe > g.Offset:
 				t.Fatalf("seed %d: %+v gives %+v", seed, g.Commit, r)
 			case !m.lost && r.Sure != g.Offset && kind != fixedEpoch && (kind == rightEpoch || m.clockMs <= 0):
 				t.Fatalf("seed %d: without a loss, %+v gives %+v", seed, g.Commit, r)
-			case skips && (!blind || int(r.Proven) > there):
-				t.Fatalf("seed %d: %+v gives %+v in %+v, but Kafka continues at %d", seed, g.Commit, r, m.present(), there)
 			case skips:
-				exceptions++
+				t.Fatalf("seed %d: %+v gives %+v in %+v, but Kafka continues at %d", seed, g.Commit, r, m.present(), there)
 			case here < there && slices.ContainsFunc(m.log[here:there], func(r record) bool { return g.got[r.seenMs] }):
 				repeats++
 			}
 		}
 	}
-	t.Logf("%d positions: %d repeat records, and %d skip some without evidence", positions, repeats, exceptions)
+	t.Logf("%d positions: %d repeat records", positions, repeats)
 	if repeats*8 > positions { // a third of the groups always commits epoch 0, and those go back whenever they are in doubt
 		t.Error("too many groups repeat records")
 	}

@@ -46,6 +46,8 @@ type Log struct {
 	Epochs []Epoch // rising
 	// MirroredMs is the Unix time in ms at which the mirror topic was created.
 	MirroredMs int64
+	// SawFirstEpoch says that epoch 0 had not ended by then. Without it, only the timestamps of producers can tell.
+	SawFirstEpoch bool
 }
 
 // NewLog returns the log of a mirror partition with all its epochs. An emptied one has lost only what its newer epochs have replaced.
@@ -98,7 +100,7 @@ func (l Log) Locate(c Commit) Read {
 	isInDoubt, goesBack := newer, newer && believable
 	if c.Epoch != kafka.NoEpoch {
 		mayBeStale := c.readsSinceMs() <= next.SeenMs
-		looksFixed := c.Epoch == 0 && next.FirstMs < l.MirroredMs
+		looksFixed := c.Epoch == 0 && !l.SawFirstEpoch && next.FirstMs < l.MirroredMs
 		// A known loss may have ended that epoch. The commit has then passed it, or Sure would be there.
 		hasPassedLoss := slices.ContainsFunc(l.Losses, func(loss Loss) bool { return loss.Offset == next.Start && c.Epoch <= loss.LastEpoch })
 		goesBack = goesBack || mayBeStale && !looksFixed && !hasPassedLoss

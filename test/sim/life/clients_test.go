@@ -223,7 +223,6 @@ func (w *world) write(rq request) (any, error) {
 	option := func(name string) int { return w.number(strings.Fields(rq.options[name]), 0) }
 	age := w.duration(cmp.Or(rq.options["--age"], "0s"))
 	at := time.Now().Add(-age)
-	w.lostEndsOf(rq.tp).written(age)
 	for _, word := range slices.Repeat(rq.words, max(option("--batches"), 1)) {
 		var records []batch.Record
 		for i, text := range slices.Repeat(strings.Split(word, ","), max(option("--records"), 1)) {

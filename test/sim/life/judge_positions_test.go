@@ -15,20 +15,18 @@ import (
 )
 
 // Rule H3: a group skips no record on hawser that it would get on Kafka. In doubt, it repeats records, and the plan names it. Without a loss, its
-// position is exact, unless it always commits epoch 0. Only where a wrong clock makes an unseen loss look older than the link, its position stays,
-// and the plan names it as doubtful.
+// position is exact, unless it always commits epoch 0.
 
 // lostEnds is what the applications know of the log ends that a partition has lost.
 type lostEnds struct {
 	count  int
 	lowest kafka.Offset // of the lost records
-	// unseen says that hawser had none of the records of some loss, sudden that new ones could follow a commit at once, and wrongClock that a
-	// new one has a wrong timestamp.
-	unseen, sudden, wrongClock bool
-	committed                  time.Time               // when a group last did so
-	beyond                     map[string]kafka.Offset // where the losses have left each group on Kafka
-	rewound                    map[string]kafka.Offset // from where a repair has moved a group back, and has said so
-	offered                    map[string][]string     // what each group had still to get here after the last failover
+	// unseen says that hawser had none of the records of some loss, and sudden that new ones could follow a commit at once.
+	unseen, sudden bool
+	committed      time.Time               // when a group last did so
+	beyond         map[string]kafka.Offset // where the losses have left each group on Kafka
+	rewound        map[string]kafka.Offset // from where a repair has moved a group back, and has said so
+	offered        map[string][]string     // what each group had still to get here after the last failover
 }
 
 func (w *world) lostEndsOf(tp kafka.TopicPartition) *lostEnds {
@@ -37,8 +35,6 @@ func (w *world) lostEndsOf(tp kafka.TopicPartition) *lostEnds {
 	}
 	return w.lostEnds[tp]
 }
-
-func (l *lostEnds) written(age time.Duration) { l.wrongClock = l.wrongClock || l.count > 0 && age != 0 }
 
 // loseEnd lets Kafka lose the records from an offset on. Nothing is written for the pause after that.
 func (w *world) loseEnd(tp kafka.TopicPartition, cut kafka.Offset, pause time.Duration) {
@@ -120,13 +116,13 @@ func (w *world) newReading(group string, tp kafka.TopicPartition, there, here []
 }
 
 // positionCounts adds up the readings of a search.
-type positionCounts struct{ all, afterLoss, repeat, late, excepted, deletions atomic.Int64 }
+type positionCounts struct{ all, afterLoss, repeat, late, deletions atomic.Int64 }
 
 func countPositions(t *testing.T) *positionCounts {
 	n := &positionCounts{}
 	t.Cleanup(func() {
-		t.Logf("%d positions, %d of them after a loss: %d repeat records, %d more are named only by the result, and %d skip some without evidence of it. "+
-			"%d deletions need a command", n.all.Load(), n.afterLoss.Load(), n.repeat.Load(), n.late.Load(), n.excepted.Load(), n.deletions.Load())
+		t.Logf("%d positions, %d of them after a loss: %d repeat records, and %d more are named only by the result. "+
+			"%d deletions need a command", n.all.Load(), n.afterLoss.Load(), n.repeat.Load(), n.late.Load(), n.deletions.Load())
 	})
 	return n
 }
@@ -139,19 +135,16 @@ func (w *world) judgeReading(r reading, plan string, n *positionCounts) {
 	l := w.lostEndsOf(r.tp)
 	skips, repeats := len(r.skipped) > 0, len(r.repeated) > 0
 	unnamed := repeats && !names(plan, "can get some twice")
-	blind := l.unseen && l.wrongClock
 	due := slices.DeleteFunc(slices.Clone(r.here), func(text string) bool { return slices.Contains(r.tooLate, text) })
 	mayGoBack := strings.HasPrefix(r.group, "zero") && repeats
 	inexact := l.count == 0 && !r.mayLag && !mayGoBack && !slices.Equal(r.there, due)
 	switch {
-	case inexact, skips && !blind:
+	case inexact, skips:
 		w.fail("group %s gets %v of %s on Kafka, and %v here", r.group, r.there, r.tp, r.here)
-	case !skips && unnamed && names(r.result, "could get some twice"):
+	case unnamed && names(r.result, "could get some twice"):
 		n.late.Add(1)
-	case skips && !names(plan, "commits with an old leader epoch"), unnamed:
+	case unnamed:
 		w.fail("group %s gets %v of %s on Kafka, and %v here, and the plan does not name it", r.group, r.there, r.tp, r.here)
-	case skips:
-		n.excepted.Add(1)
 	case repeats:
 		n.repeat.Add(1)
 	}

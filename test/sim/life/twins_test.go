@@ -72,9 +72,6 @@ func (w *twin) Write(tp kafka.TopicPartition, r twins.Record) kafka.Offset {
 	if err != nil {
 		return kafka.NoOffset
 	}
-	if w.shown == "" {
-		w.lostEndsOf(tp).written(r.Age)
-	}
 	return offset
 }
 
