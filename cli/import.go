@@ -72,7 +72,7 @@ func (l *imported) finish(extra map[string]string) error {
 		l.note(config.SchemasTopic, "", "%s", strings.TrimRight(config.SchemasWarning, "."))
 	}
 	if l.Move != nil {
-		l.Move.Command, l.Move.StandbyCommand = l.commandWithTarget(), l.commandWithTarget("--protect")
+		l.Move.Command, l.Move.StandbyCommand = l.commandWithTarget(), l.standbyCommand()
 	}
 	return nil
 }

@@ -19,6 +19,8 @@ type importedMove struct {
 	StandbyCommand string `json:"standby_command"`
 	targetLogsIn   bool
 	withoutACLs    bool // the file turns their sync off. A move and a standby copy them by default
+	// ofMirrorMaker excludes the topics that MirrorMaker creates on the second Kafka. A standby refuses a link that selects those.
+	ofMirrorMaker []nameFilter
 }
 
 // The command names these files in place of the logins, so that it has no password.
@@ -40,6 +42,40 @@ func (m *mm2) target() {
 		move.targetLogsIn = move.targetLogsIn || needsLogin(name, value)
 	}
 	m.link.Move = move
+}
+
+// noteOwnTopics gets the prefix of MirrorMaker's copies, and that of its copied heartbeats, which have one under every policy.
+func (m *mm2) noteOwnTopics(prefix, ofHeartbeats string) {
+	move := m.link.Move
+	if !strings.EqualFold(strings.TrimSpace(m.set[m.key("emit.heartbeats.enabled")]), "false") {
+		move.ofMirrorMaker = append(move.ofMirrorMaker, nameFilter{"heartbeats", "LITERAL", excludes})
+		if prefix == "" && ofHeartbeats != "" {
+			move.ofMirrorMaker = append(move.ofMirrorMaker, nameFilter{ofHeartbeats + "heartbeats", "LITERAL", excludes})
+		}
+	}
+	if prefix != "" {
+		move.ofMirrorMaker = append(move.ofMirrorMaker, nameFilter{prefix, "PREFIXED", excludes})
+	}
+}
+
+// standbyCommand also leaves out MirrorMaker's topics.
+func (l imported) standbyCommand() string {
+	if list, hasFilters := strings.CutSuffix(l.Configs[topicFiltersKey], "}]}"); hasFilters && len(l.Move.ofMirrorMaker) > 0 {
+		l.Configs = maps.Clone(l.Configs)
+		l.Configs[topicFiltersKey] = list + "}," + strings.TrimPrefix(filterList(l.Move.ofMirrorMaker), "[") + "}"
+	}
+	return l.commandWithTarget("--protect")
+}
+
+func (m *importedMove) leftOut() string {
+	var names []string
+	for _, f := range m.ofMirrorMaker {
+		if f.pattern == "PREFIXED" {
+			f.name += "*"
+		}
+		names = append(names, f.name)
+	}
+	return strings.Join(names, ", ")
 }
 
 func needsLogin(key, value string) bool {
@@ -81,6 +117,9 @@ func (l imported) moveLines() []string {
 	lines := []string{second + " gets no records from this link, because hawser takes its place.",
 		"To keep that Kafka ready to take over, create this standby instead of the imported link:", "  " + l.Move.StandbyCommand,
 		"To move the topics to that Kafka for good, create this link instead:", "  " + l.Move.Command}
+	if names := l.Move.leftOut(); names != "" {
+		lines = append(lines, "The standby's command leaves out the topics that MirrorMaker creates: "+names+".")
+	}
 	if l.Move.TargetAddress == "" {
 		lines = append(lines, "Replace HOST:PORT with its address, which the file does not have.")
 	}

@@ -36,6 +36,7 @@ func (m *mm2) naming() (never []string) {
 	if prefix != "" {
 		m.link.Configs["cluster.link.prefix"] = prefix
 	}
+	m.noteOwnTopics(prefix, alias+separator)
 	return never
 }
 

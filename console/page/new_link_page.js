@@ -8,7 +8,7 @@ import { allACLs, asConfig, filterOf, groupFiltersKey } from "./filters.js";
 import { attempt, button, checkbox, field, focusTitle, formFor, input, message, Mistake, notices, radioGroup, select, stepList, whyOff } from "./form.js";
 import { back } from "./list.js";
 import { acknowledge, drawMove, targetStep } from "./new_move.js";
-import { ownThings } from "./new_standby.js";
+import { agreesToReplace, ownThings } from "./new_standby.js";
 import { commands, yaml } from "./recipe.js";
 import { drawStarts, startNamed, whereTheyRun } from "./starts.js";
 import { state } from "./state.js";
@@ -134,7 +134,7 @@ export function newLinkPage(box, wanted) {
   /** @param {string} name @param {object} body */
   const preview = (name, body) => send("POST", state.seen.root + "?validate_only=true&preview=true&link_name=" + encodeURIComponent(name), body, 120000);
   /** @param {import("./recipe.js").Draft} d */
-  const request = (d) => ({ configs: asList(d.configs), target: d.target && { configs: asList(d.target.configs) } });
+  const request = (d) => ({ configs: asList(d.configs), replace_copies: d.replaced, target: d.target && { configs: asList(d.target.configs) } });
   /** @typedef {ReturnType<typeof connection.read> & {target?: import("./recipe.js").Target}} Connected @typedef {{secret_configs: string[], warnings: string[]}} Found */
   /** @returns {void} */
   const askConnection = () => show("Connection", question().source, [connection.fit(start())], hasTarget() ? "Next: target" : "Next: topics", async () => {
@@ -156,13 +156,16 @@ export function newLinkPage(box, wanted) {
   const askTopics = (link, found) => show("Topics", question().topics,
     [make("p", "quiet", "The connection works. All source brokers can be reached."), choice.node, moves() ? target.translated : "", isPair() ? own.node : ""], "Next: summary", async () => {
       const chosen = isPair() ? own.leaveOut(choice.read()) : choice.read(), configs = { ...link.configs, ...chosen.configs, ...moves() ? target.translation() : {} };
+      /** @type {import("./recipe.js").Draft} */
       const draft = { name: link.name, configs, secrets: found.secret_configs, topics: chosen.topics, admin: Boolean(link.admin), target: link.target };
       said.say(hasTarget() ? "Reading both clusters. Nothing is changed …" : "");
       const planned = hasTarget() ? await preview(link.name, request(draft)) : found;
       acknowledge(draft.configs, planned.move);
+      draft.replaced = planned.move?.foreign_copies;
       const copiesNothing = planned.move?.topics === 0 && planned.move.refused.length > 0;
       const confirm = async () => {
         if (copiesNothing && !await sure("Create a link that copies no topic?", ["None of the selected topics can be copied now. The summary says why."], "Create it anyway")) return;
+        if (draft.replaced && !await agreesToReplace(draft.replaced)) return;
         await create(draft, link.admin);
       };
       show("Summary", "Check, and create the link", summary(draft, copiesNothing ? "None." : chosen.words, planned.warnings || [], planned.move), "Create link", confirm, () => askTopics(link, found));

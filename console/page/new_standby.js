@@ -1,4 +1,7 @@
-// What a new link needs if another Kafka is its standby: leaving out the topics and groups which that Kafka has of its own.
+// What a new link needs if another Kafka is its standby: leaving out the topics and groups which that Kafka has of its own,
+// and replacing MirrorMaker's copies.
+import { some } from "./commands.js";
+import { sure } from "./dialog.js";
 import { make } from "./dom.js";
 import { asConfig, filterOf, filtersIn, groupFiltersKey, splitNames, topicFiltersKey } from "./filters.js";
 import { field, input } from "./form.js";
@@ -28,3 +31,7 @@ export function ownThings() {
   };
   return { node, leaveOut };
 }
+
+/** agreesToReplace asks for the consent of --replace-copies. @param {string[]} topics */
+export const agreesToReplace = (topics) => sure("Replace these topics on the standby?", ["The standby has records in " + some(topics).join(", ") + ". Hawser deletes each of " +
+  "these topics there, and copies it again from the live Kafka. Records that only the standby has are lost.", "If the standby needs such a topic, go back, and leave it out."], "Replace them");

@@ -1,6 +1,6 @@
 // A new link as commands and as YAML. Secrets are left out: both read them from a file.
 
-/** @typedef {{name: string, configs: Record<string, string>, secrets: string[], topics: import("./topic_choice.js").SourceTopic[], admin: boolean, target?: Target}} Draft */
+/** @typedef {{name: string, configs: Record<string, string>, secrets: string[], topics: import("./topic_choice.js").SourceTopic[], admin: boolean, target?: Target, replaced?: string[]}} Draft */
 /** @typedef {{name: string, configs: Record<string, string>, secrets: string[]}} Target the link to the target of a move */
 
 /** @param {string} word */
@@ -22,7 +22,7 @@ export function commands(d) {
   const configs = Object.entries({ ...mode && !both ? { "link.mode": mode } : {}, ...rest }).filter(([name]) => !d.secrets.includes(name));
   const flags = [...address ? ["--" + (both ? "remote" : "source") + "-bootstrap-server " + quoted(address)] : [], "--purpose " + quoted(purpose),
     ...configs.map(([name, value]) => "--config " + quoted(pair(name, value))), ...d.secrets.length ? ["--config secrets.properties"] : [], ...d.admin ? ["--admin-config admin.properties"] : [],
-    ...d.target ? targetFlags(d.target) : []];
+    ...d.target ? targetFlags(d.target) : [], ...d.replaced ? ["--replace-copies"] : []];
   const mirror = (/** @type {Draft["topics"][0]} */ t) => "hawser mirror create --link=" + quoted(d.name) +
     (t.source_topic_name === t.mirror_topic_name ? "" : " --source-topic=" + quoted(t.source_topic_name)) + (t.mirror_topic_name.startsWith("-") ? " -- " : " ") + quoted(t.mirror_topic_name);
   return [(d.name.startsWith("-") ? ["hawser link create", ...flags, "-- " + quoted(d.name)] : ["hawser link create " + quoted(d.name), ...flags]).join(" \\\n  "), ...d.topics.map(mirror)].join("\n");

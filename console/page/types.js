@@ -41,7 +41,7 @@
  *   standby?: {behind?: TopicRow[]},
  *   migration?: {groups_on_source: string[], incomplete?: string[], topic_rows?: TopicRow[], group_rows?: GroupRow[]}}} LinkStatus
  * @typedef {{lag: number | null, rpo_ms: number | null, topics_failing: number, bytes?: number, bytes_copied?: number, bytes_per_second?: number, left_ms?: number, missing?: Missing}} TargetFlow
- * @typedef {{summary: string, topics: number, refused: string[], overview?: PlanLine[], notices?: string[], costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[], acknowledgements?: string[], warnings?: string[]}} MovePlan
+ * @typedef {{summary: string, topics: number, refused: string[], overview?: PlanLine[], notices?: string[], costs: PlanLine[], refusals: PlanLine[], steps: PlanLine[], acknowledgements?: string[], foreign_copies?: string[], warnings?: string[]}} MovePlan
  * @typedef {{code: string, message: string, names?: string[], passing?: boolean, view_text?: string, actions?: Action[]}} Obstacle
  * @typedef {{verb: string, text: string, view_text?: string}} PlanLine
  * @typedef {{title?: string, summary: string, losses: PlanLine[], duties: PlanLine[], duties_before?: number, steps: PlanLine[], steps_summary: string, changes_source: boolean, warnings: string[]}} PlanParts

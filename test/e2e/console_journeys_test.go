@@ -69,9 +69,12 @@ func (p *person) connects(link, address string) {
 }
 
 // createsLink ends the last step. From then on, the person stays on the page of the link.
-func (p *person) createsLink(h *Hawser, link string) {
+func (p *person) createsLink(h *Hawser, link string, confirmations ...string) {
 	p.t.Helper()
 	p.clicks("Create link")
+	for _, button := range confirmations {
+		p.clicks(button)
+	}
 	p.sees("Link " + link + "\n")
 	p.home, p.clicked = "#link/"+link, 0
 	h.says(0, "link update "+link+" --config check.interval.ms=2000") // the usual minute would be most of the test's time

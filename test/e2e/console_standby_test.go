@@ -30,7 +30,8 @@ func TestConsole_StandbyBetweenTwoKafkas(t *testing.T) {
 	t.Parallel()
 	s := startSites(t, KafkaOptions{})
 	CreateTopics(t, s.a.root, "orders", "payments")
-	CreateTopics(t, s.b.root, "connect-offsets")
+	CreateTopics(t, s.b.root, "connect-offsets", "payments")
+	produce(t, producerFor(t, s.b.Bootstrap()), texts("payments", "of-mirror-maker", 0, 1)...)
 	j := &standbyJourney{sites: s, shop: openShop(t), names: map[*kafkaSite]string{s.a: "east", s.b: s.b.logins}}
 	j.shop.login = []kgo.Opt{asApplication}
 	j.runsOn(s.a)
@@ -90,11 +91,12 @@ func (j *standbyJourney) takesTheWizard() {
 	j.fills("Topics to leave out (--auto-mirror)", "connect-*")
 	j.inspects("standby-topics")
 	j.clicks("Next: summary")
-	j.sees(fmt.Sprintf("Make %s the standby of east, for 2 topics", b.logins), "--purpose standby", "target.link: prod-target")
+	j.sees(fmt.Sprintf("Make %s the standby of east, for 2 topics", b.logins), "--purpose standby", "target.link: prod-target",
+		"MirrorMaker's copies: payments", "--replace-copies")
 	j.seesNot("No lock")
 	j.seesNot("matches the filter")
 	j.inspects("standby-summary")
-	j.createsLink(j.sites.h, "prod")
+	j.createsLink(j.sites.h, "prod", "Replace them")
 	j.seesStandby(a, b)
 	j.sees("Nothing to do. For a drill, fail over.")
 	j.inspects("standby-protected")

@@ -35,16 +35,17 @@ func TestTheImportPrintsAStandbyAndAMoveThatWork(t *testing.T) {
 	}
 }
 
-// The second Kafka usually has MirrorMaker's copies. The refusal advises a flag for them, which must fit the filters of the printed command.
+// The printed command leaves out MirrorMaker's copies. For other topics of the second Kafka, a refusal advises a flag, which must fit that command.
 func TestThePrintedStandbyLeavesOutTheCopiesOfMirrorMaker(t *testing.T) {
 	t.Parallel()
 	simulate(t, 0, func(w *world) {
-		w.script("target start", "kafka create orders 1", "kafka create other 1", "kafka write orders a=1", "target create old.orders 1")
+		w.script("target start", "kafka create orders 1", "kafka create other 1", "kafka write orders a=1", "target create old.orders 1",
+			"target create own.orders 1")
 		command := importedCommand(w, ".*orders", printedStandby) + " --yes"
 		refusal, _ := w.try("%s", command)
 		advised := regexp.MustCompile(`--auto-mirror '(.*?)'`).FindStringSubmatch(refusal)
-		if advised == nil {
-			w.t.Fatalf("the command advises no flag:\n%s", refusal)
+		if advised == nil || strings.Contains(refusal, "old.orders") {
+			w.t.Fatalf("the command advises no flag, or one for MirrorMaker's copy:\n%s", refusal)
 		}
 		w.script(command+" --auto-mirror "+advised[1], "pass 40s", "target equals orders")
 		w.shows("hawser link status prod", "PROTECTED. ", "stands by with 1 topic,")
