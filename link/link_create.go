@@ -112,7 +112,7 @@ type newLink struct {
 func (ls *Links) draftBoth(ctx context.Context, spec CreateSpec) ([]*newLink, error) {
 	made, err := ls.draft(ctx, spec)
 	switch {
-	case mayTakeOverWithout(spec, err):
+	case ls.mayTakeOverWithout(spec, err):
 		return ls.draftWithoutSource(ctx, spec, err)
 	case err != nil:
 		return nil, err
@@ -120,7 +120,7 @@ func (ls *Links) draftBoth(ctx context.Context, spec CreateSpec) ([]*newLink, er
 		return []*newLink{made}, nil
 	}
 	target, err := ls.draft(ctx, *spec.Target)
-	if mayTakeOverWithout(spec, err) {
+	if ls.mayTakeOverWithout(spec, err) {
 		return ls.draftWithoutTarget(ctx, spec, made, ofTarget(err))
 	}
 	return []*newLink{made, target}, ofTarget(err)

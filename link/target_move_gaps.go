@@ -73,9 +73,6 @@ func (e *execution) planGaps(ctx context.Context, list []stored.Mirror, target *
 	topics := make([]gapplan.Topic, len(list))
 	for i, m := range list {
 		topics[i] = gapplan.Topic{Name: m.Topic.Name, Exemption: e.exemptionOf(m, target), RetentionBytes: e.retentionBytes(m, declared)}
-		if onStandby[m.Topic.Name] != nil && configplan.Compacts(m.Topic.Configs[configplan.CleanupPolicy]) {
-			topics[i].Exemption = gapplan.Unmirrored
-		}
 		for _, l := range e.outcomes[m.Topic.Name].Lags {
 			p := gapplan.Partition{Lag: l.AtLeast, PeakRate: max(peaks[m.Topic.ID][l.Partition], float64(l.Traffic.OffsetsPerSecond))}
 			p.PeakRate = max(p.PeakRate, onStandby[m.Topic.Name][l.Partition])

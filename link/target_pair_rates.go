@@ -46,7 +46,7 @@ func (e *execution) ratesOnStandby(ctx context.Context, list []stored.Mirror) ma
 	return rates
 }
 
-// neverFetched returns the mirror topics of a pair that continue a copy with records, and have got no record of it.
+// neverFetched returns the mirror topics of a pair that continue a copy with records, and have got no later one.
 func (e *execution) neverFetched(ctx context.Context, list []stored.Mirror) []stored.Mirror {
 	list = slices.DeleteFunc(slices.Clone(list), func(m stored.Mirror) bool { return !stored.IsPair(e.link) || m.Rec.Seam == nil })
 	if len(list) == 0 {
@@ -56,7 +56,7 @@ func (e *execution) neverFetched(ctx context.Context, list []stored.Mirror) []st
 	return slices.DeleteFunc(list, func(m stored.Mirror) bool {
 		hasRecords := false
 		for p, s := range states[m.Topic.ID] {
-			if s.End > stored.SeamStart(m.Rec.Seam, p) {
+			if s.End > stored.SeamEnd(m.Rec.Seam, p) {
 				return true
 			}
 			hasRecords = hasRecords || s.End > 0

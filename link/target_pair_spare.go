@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hawserio/hawser/config"
 	"github.com/hawserio/hawser/link/mirroring/create"
@@ -33,20 +34,32 @@ func (l *newLink) isSilent(side *meta.Link) bool {
 }
 
 // mayTakeOverWithout reports whether a command is for a pair, and an error says that one Kafka is dead. One that refuses the login is alive.
-func mayTakeOverWithout(spec CreateSpec, err error) bool {
+func (ls *Links) mayTakeOverWithout(spec CreateSpec, err error) bool {
 	given, is := errors.AsType[*Error](err)
 	dead := []mirror.Reason{mirror.Unresolvable, mirror.TCPConnectionFailed, mirror.Timeout}
-	isPair := spec.Target != nil && spec.Configs[config.LinkPurpose] == api.PurposeStandby
+	hasTarget := spec.Target != nil || ls.namedTarget(spec) != nil
+	isPair := hasTarget && spec.Configs[config.LinkPurpose] == api.PurposeStandby
 	return is && isPair && slices.Contains(dead, mirror.Reason(given.Code))
+}
+
+// namedTarget returns the stored link that a command names as its target, or nil. Terraform and the operator create that one first.
+func (ls *Links) namedTarget(spec CreateSpec) *meta.Link {
+	img := ls.env.Metadata.Image()
+	return img.Links[img.LinkIDs[strings.TrimSpace(spec.Configs[config.TargetLink])]]
 }
 
 // draftWithoutSource takes the permissions on the standby for those on the dead Kafka, because a pair needs the same on both.
 func (ls *Links) draftWithoutSource(ctx context.Context, spec CreateSpec, why error) ([]*newLink, error) {
-	target, err := ls.draft(ctx, *spec.Target)
-	if err != nil {
-		return nil, why
+	var drafted []*newLink
+	standby := ls.namedTarget(spec)
+	if spec.Target != nil {
+		target, err := ls.draft(ctx, *spec.Target)
+		if err != nil {
+			return nil, why
+		}
+		standby, drafted = target.rec, []*newLink{target}
 	}
-	found, err := ls.askStandby(ctx, target.rec, spec, spec, why)
+	found, err := ls.askStandby(ctx, standby, spec, spec, why)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +71,7 @@ func (ls *Links) draftWithoutSource(ctx context.Context, spec CreateSpec, why er
 		return nil, err
 	}
 	made.silent = &found.silentKafka
-	return []*newLink{made, target}, nil
+	return append([]*newLink{made}, drafted...), nil
 }
 
 // draftWithoutTarget is for a pair that has failed over before, so that the typed target is its live Kafka.

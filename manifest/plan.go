@@ -111,6 +111,9 @@ func (p *Plan) links(want Manifest, have Cluster, faults *Faults) Manifest {
 				steps[n].NewTarget = &want.Links[i]
 			}
 		}
+		for n := range steps {
+			steps[n].MayWait = now == nil && isTargetOfNewPair(l, want, have)
+		}
 		if errors.As(err, new(Held)) {
 			p.Held.err(err)
 			want = want.Holding(l.Name)

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/config"
@@ -19,6 +20,10 @@ func (l Link) IsPair() bool {
 // IsPair reports the same of an existing link.
 func (s LinkState) IsPair() bool {
 	return s.target() != "" && strings.TrimSpace(s.Configs[config.LinkPurpose].Value) == api.PurposeStandby
+}
+
+func isTargetOfNewPair(target Link, want Manifest, have Cluster) bool {
+	return slices.ContainsFunc(want.Links, func(l Link) bool { return l.IsPair() && l.Target() == target.Name && lookup(have.Links, l.Name) == nil })
 }
 
 // liveSide needs the status. Its result is no valid side while both clusters accept writes.

@@ -65,6 +65,8 @@ type Step struct {
 	// NewTarget is the target of the link, if an earlier step creates it. Move is what the cluster plans for a step that begins a move.
 	NewTarget *Link
 	Move      *api.MovePlan
+	// MayWait says that the step creates the target of a new pair. If it fails, the step of that pair tries it again.
+	MayWait bool
 }
 
 // Switches reports whether the step fails a whole link over or back.

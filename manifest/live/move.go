@@ -23,7 +23,7 @@ func PreviewMove(ctx context.Context, c *client.Client, step manifest.Step) (*ap
 			if !strings.EqualFold(t.AllConfigs()["link.mode"], "PUSH") { // the preview would add it, but the step that creates the link does not
 				return nil, manifest.Impossible("its target " + t.Name + " needs link.mode: PUSH")
 			}
-			link.Body.Target = &api.NewTarget{ClusterID: t.ClusterID, Configs: t.AllConfigs().Data()}
+			link.Body.Target = newTarget(*t)
 		}
 		preview, err := c.PreviewLink(ctx, link)
 		return preview.Move, err

@@ -91,11 +91,30 @@ func linkRequest(l manifest.Link) api.CreateLinkRequest {
 	return body
 }
 
+// createLink also works on a spare hawser while the target of a pair is live, and dead. The link to that Kafka alone is refused, because only the
+// request for both links can find the note of the earlier hawser.
+func createLink(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) error {
+	link := client.NewLink{Name: step.Name, Body: linkRequest(step.Link), ValidateOnly: mode == client.ValidateOnly}
+	if t := step.NewTarget; t != nil && step.Link.IsPair() {
+		if _, err := c.Link(ctx, t.Name); client.NotFound(err) {
+			link.Body.Target = newTarget(*t)
+		}
+	}
+	_, err := c.CreateLink(ctx, link)
+	if step.MayWait {
+		return nil
+	}
+	return err
+}
+
+func newTarget(l manifest.Link) *api.NewTarget {
+	return &api.NewTarget{ClusterID: l.ClusterID, Configs: l.AllConfigs().Data()}
+}
+
 func runLink(ctx context.Context, c *client.Client, step manifest.Step, mode client.Mode) error {
 	switch step.Action {
 	case manifest.CreateIt:
-		_, err := c.CreateLink(ctx, client.NewLink{Name: step.Name, Body: linkRequest(step.Link), ValidateOnly: mode == client.ValidateOnly})
-		return err
+		return createLink(ctx, c, step, mode)
 	case manifest.DeleteIt:
 		if mode == client.ValidateOnly {
 			return nil // its mirror topics go first

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -53,10 +54,15 @@ func (c *Mirrors) CreateFromStandby(ctx context.Context, standby source.Client, 
 		name := names[i]
 		t, isListed := noted.Topics[name]
 		made := c.draftOfCopy(link, name, found[name], t)
-		if noted.Vouched && isListed && t.IsEqual() {
-			made.beginAtEnds(ends[name])
+		var last map[int32]batch.Batch
+		if noted.Vouched && isListed && t.IsEqual() && made.Mirror.Seam != nil {
+			last = lastRecords(ctx, standby, made.Topic, found[name].ID, ends[name])
+			made.beginAtEnds(ends[name], last)
 		}
 		errs[i] = c.Open(ctx, made)
+		if errs[i] == nil {
+			errs[i] = leaders.Seed(ctx, c.Broker, made.Topic.ID, made.Topic.Partitions, last)
+		}
 	})
 	return errors.Join(errs...)
 }
@@ -100,13 +106,47 @@ func (c *Mirrors) draftOfCopy(link *meta.Link, name string, there pushplan.Targe
 	return made
 }
 
-// beginAtEnds moves the start of a draft to the ends of its copy. A mirror topic begins one offset below its seam, so the seam is one higher.
-func (made *Draft) beginAtEnds(ends []kafka.Offset) {
-	if made.Mirror.Seam == nil {
-		return
+// lastRecords returns the record at the last offset of each partition of a table, with which its gap ends (rule F10). It lacks the partitions that
+// end otherwise, or that cannot be read. Their gaps end with a marker, because an emergency must go on.
+func lastRecords(ctx context.Context, standby source.Client, topic *meta.Topic, id kafka.TopicID, ends []kafka.Offset) map[int32]batch.Batch {
+	if !configplan.Compacts(topic.Configs[configplan.CleanupPolicy]) {
+		return nil
 	}
-	made.Starts, made.Mirror.Seam.Ends = ends, nil
-	for _, end := range ends {
-		made.Mirror.Seam.Ends = append(made.Mirror.Seam.Ends, end+1)
+	found := make([]batch.Batch, len(ends))
+	source.Waves{}.Run(ctx, len(ends), func(p int, open source.Open) {
+		if remote, err := open(standby, kafka.TopicPartition{Topic: topic.Name, Partition: int32(p)}, id, false); err == nil && ends[p] > 0 {
+			found[p] = recordAt(remote, ends[p]-1)
+		}
+	})
+	last := map[int32]batch.Batch{}
+	for p, b := range found {
+		if b != nil {
+			last[int32(p)] = b
+		}
+	}
+	return last
+}
+
+// recordAt returns nil unless a batch ends with a record at that offset. The copy has no leader epoch, because the live Kafka has other ones.
+func recordAt(remote source.Partition, offset kafka.Offset) (copied batch.Batch) {
+	log := source.CommittedRange(remote, offset, offset+1)
+	_ = log.Batches(func(b batch.Batch) (bool, error) {
+		isThere := false
+		if err := log.Records(b, func(batch.Record) { isThere = true }); err == nil && isThere && b.LastOffset() == offset {
+			copied, _ = b.RepeatLast(batch.Spec{BaseOffset: offset, LeaderEpoch: kafka.NoEpoch, ProducerID: kafka.NoProducerID, ProducerEpoch: -1})
+		}
+		return false, nil
+	})
+	return copied
+}
+
+// beginAtEnds moves the start of a draft to the ends of its copy, or to its last records. A mirror topic begins one offset below its seam.
+func (made *Draft) beginAtEnds(ends []kafka.Offset, last map[int32]batch.Batch) {
+	made.Starts, made.Mirror.Seam.Ends = nil, nil
+	for p, start := range ends {
+		if last[int32(p)] != nil {
+			start--
+		}
+		made.Starts, made.Mirror.Seam.Ends = append(made.Starts, start), append(made.Mirror.Seam.Ends, start+1)
 	}
 }

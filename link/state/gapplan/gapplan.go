@@ -70,7 +70,6 @@ const (
 	Translated Exemption = "its offsets are translated"
 	Changelog  Exemption = "it is a changelog of Kafka Streams. To give it one, fail it over by its name, with --offset-gap"
 	History    Exemption = "it has the configs of a schema history, and Debezium waits for a record at the last offset. To give it one, fail it over by its name, with --offset-gap"
-	Unmirrored Exemption = "it is compacted, and hawser has none of its records to end a gap with"
 	Complete   Exemption = "the source answers, and has no record that the copy lacks"
 	Unwritable Exemption = "it is compacted, and these credentials may not write the record that ends its gap"
 	Unused     Exemption = "it has never had a record on the source, and is writable on the target already"

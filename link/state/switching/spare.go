@@ -16,7 +16,7 @@ import (
 var (
 	SpareLacksSince = kind("AT_RISK", "Records that the source has accepted {{if .Yes}}since {{.Date}} {{end}}may be lost, because the earlier hawser "+
 		"had not copied them.")
-	SpareLeavesGap  = kind("Leave", "a gap by the rate of the standby's last records, except in compacted topics")
+	SpareLeavesGap  = kind("Leave", "a gap by the rate of the standby's last records")
 	SpareCannotKnow = kind("", "This hawser has only the copies of an earlier one. If that was lost while it copied a transaction, the transaction "+
 		"is incomplete until the repair. The gap is too short if the source has accepted records for longer than that hawser ran.")
 	SpareLeavesClosed = kind("TOPIC_CLOSED", "These topics stay closed, because they were deleted on the source, or their first copy was not "+
