@@ -147,7 +147,7 @@ func (p *Partition) swapCopy(ctx context.Context, c *Partition) error {
 // histories may have diverged before it.
 func (p *Partition) continuedBy(c *Partition) error {
 	last, err := p.LastBatch()
-	if err != nil || last == nil {
+	if err != nil || last == nil || last.LastOffset() < p.Released() { // the source has deleted a released batch, so no copy can have it
 		return err
 	}
 	next, err := c.HeaderAt(last.BaseOffset())

@@ -23,7 +23,8 @@ func (p *Partition) Keeps() bool {
 // older records stay before the gap. Otherwise, the log is emptied and starts at offset. Open transactions are aborted without a
 // marker (rule D5), even if offset is LogEnd. lost is the number of skipped offsets.
 func (p *Partition) JumpTo(ctx context.Context, generation int64, offset kafka.Offset, keep bool) (lost int64, err error) {
-	keep = keep || p.Keeps()
+	kept, isKept := p.kept()
+	keep = keep || isKept && kept.Start < offset
 	var from, start kafka.Offset
 	var ended int
 	w := &transition{p: p, prepare: func() error {

@@ -59,7 +59,7 @@ func (r *round) appendPage(page compare.Page) error {
 			if i > 0 && isOver() {
 				return nil
 			}
-			if err := r.skipTo(run.BaseOffset()); err != nil || r.Pushed.Local < run.BaseOffset() {
+			if err := r.passHole(run.BaseOffset()); err != nil || r.Pushed.Local < run.BaseOffset() {
 				return err
 			}
 			if err := r.append(run); err != nil {
@@ -67,7 +67,7 @@ func (r *round) appendPage(page compare.Page) error {
 			}
 		}
 	}
-	return r.skipTo(page.Next)
+	return r.passHole(page.Next)
 }
 
 // append sends a batch for the offset Pushed.Local. Its bytes must be in room, or never be used again.

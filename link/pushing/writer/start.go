@@ -3,6 +3,7 @@ package writer
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hawserio/hawser/internal/plant"
@@ -165,6 +166,18 @@ func (r *round) markGap(start kafka.Offset) error {
 			"markers to pass them. To go on with those, run %s", gap, float64(gap)/moveplan.GapMax, Acknowledge(img, r.rec, moveplan.GapTooLarge)))
 	}
 	return r.skipTo(start)
+}
+
+// passHole is skipTo for a hole inside the log. After a long outage, hawser's log has one for the offsets that have expired on the source, until the
+// guard has let the records before it go. The standby of a pair waits for that, because it then gets a new copy in place of the markers.
+func (r *round) passHole(end kafka.Offset) error {
+	isLongOutage := end-r.Pushed.Local >= pushplan.ManyPurged && slices.ContainsFunc(r.log.Entry().Jumps, func(j meta.Jump) bool {
+		return j.From >= r.Pushed.Local && j.To <= end && j.To-j.From >= pushplan.ManyPurged
+	})
+	if isLongOutage && stored.MayRenewCopy(r.leader.Broker.Metadata.Image(), r.rec) {
+		return errcode.New(mirror.LagNotZero, "the standby may get a new copy, because "+stored.LacksExpired)
+	}
+	return r.skipTo(end)
 }
 
 // storeMissed counts the offsets up to the log start before they are passed. Afterwards, nothing shows that they had records.

@@ -15,6 +15,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/state/fetchplan"
 	"github.com/hawserio/hawser/link/state/loss"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -194,6 +195,10 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 	if err != nil || p.Release(ctx, at.Generation, min(free, log.Deleted)) != nil {
 		return surveyed{}
 	}
+	if endsInReleasedGap(p) {
+		_, _ = p.JumpTo(ctx, at.Generation, at.LogEnd, false) // the result shows in the next survey
+		return surveyed{}
+	}
 	s := surveyed{Usable: true, Stable: at.LastStable, Generation: at.Generation, Start: meta.Mark{Offset: log.Deleted, Truncations: entry.Truncations},
 		Follows: status.Compared && status.SourceEnd >= at.LogEnd}
 	s.End = log.End
@@ -212,6 +217,17 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 		s.Due = min(max(next.Expired(log, young), s.Deleted), log.End)
 	}
 	return s
+}
+
+// endsInReleasedGap reports whether a log has nothing but many offsets that have expired on the source before they were mirrored. Its start cannot
+// move into such a gap, so the standby would need a marker for each.
+func endsInReleasedGap(p *partition.Partition) bool {
+	at, jumps := p.Offsets(), p.Entry().Jumps
+	if len(jumps) == 0 || p.Released() < at.LogEnd {
+		return false
+	}
+	last := jumps[len(jumps)-1]
+	return last.To == at.LogEnd && last.From == at.LogStart && last.To-last.From >= pushplan.ManyPurged
 }
 
 // firstYoung returns the first offset whose record is within retention.ms, or is not synced yet.
