@@ -14,6 +14,8 @@ type Tail struct {
 	Records int64        `json:"records"`
 	Before  *BeforeCut   `json:"before,omitempty"`
 	Saved   bool         `json:"saved,omitempty"` // the quarantine topic has them, durably
+	// Apart is how many offsets before Cut the two logs of an overlap have parted, as when the standby has a gap there. It needs Level.
+	Apart kafka.Offset `json:"apart,omitempty"`
 }
 
 // Spared says that a mirror topic keeps records which its source has deleted before their time, or is about to.

@@ -20,6 +20,8 @@ type StandbyCopy struct {
 	Lock      []ACL                    `json:"lock,omitempty"`
 	Changed   map[string]ChangedConfig `json:"changed,omitempty"`
 	Temporary map[string][]string      `json:"temporary,omitempty"`
+	// SetOnLive has the configs that were set on the live topic before the standby was live for a while. It is only for Pair.Overtook, and needs Level.
+	SetOnLive map[string]string `json:"set_on_live,omitempty"`
 	// Unsettled says that the topic still has the configs of a first copy, which remove no record.
 	Unsettled bool `json:"unsettled,omitempty"`
 }

@@ -134,9 +134,17 @@ type Pair struct {
 	// Stranded has the IDs of the topics that were created on the standby while it was live, and that an emergency has left there, by name. It
 	// needs Level.
 	Stranded map[string]kafka.TopicID `json:"stranded,omitempty"`
+	// StrandedConfigs has the configs that were changed there in that time, by topic and name. It needs Level.
+	StrandedConfigs map[string]map[string]StrandedConfig `json:"stranded_configs,omitempty"`
 	// OldUndos and OldACLs are the fence that an earlier hawser has left on the standby. They go once the Copies are locked.
 	OldUndos []string `json:"old_undos,omitempty"`
 	OldACLs  []ACL    `json:"old_acls,omitempty"`
+}
+
+// StrandedConfig is a value that a repair gives a topic of the live Kafka, if that still has the value OnLive.
+type StrandedConfig struct {
+	OnLive string `json:"on_live"`
+	Wanted string `json:"wanted"`
 }
 
 // PushWhole marks a failback, or a push to a standby, that switches together with all topics of its link.

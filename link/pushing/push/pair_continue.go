@@ -118,7 +118,7 @@ func (r *Runner) takeCopies(ctx context.Context, list []earlierCopy) (lost map[k
 		}
 		return lost[c.Topic.ID]
 	})
-	if err := r.forgetDifferences(ctx, gone); err != nil {
+	if err := cmp.Or(r.forgetDifferences(ctx, gone), r.findStrandedConfigs(ctx, target, list, found)); err != nil {
 		return nil, err
 	}
 	principal := r.Principal(ctx, nil)

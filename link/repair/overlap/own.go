@@ -35,6 +35,8 @@ type ownRecords struct {
 	// firstOwed and owed are about those that need a repair.
 	firstOwed kafka.Offset
 	owed      int64
+	// parted is the offset after the last record that both Kafkas have. From there on, the live Kafka can have newer values of a key.
+	parted kafka.Offset
 }
 
 // seen is a record of the standby.
@@ -59,7 +61,7 @@ func eachRecord(log compare.Range, from, to kafka.Offset, found func(batch.Batch
 }
 
 func (s search) run() (ownRecords, error) {
-	own := ownRecords{first: s.standby.To, firstOwed: s.standby.To}
+	own := ownRecords{first: s.standby.To, firstOwed: s.standby.To, parted: s.standby.From}
 	for to, length := s.standby.To, kafka.Offset(firstPiece); to > s.standby.From; length = min(8*length, longestPiece) {
 		from := max(to-length, s.standby.From)
 		records, lastCommon, err := s.comparePiece(from, to)
@@ -77,6 +79,7 @@ func (s search) run() (ownRecords, error) {
 			}
 		}
 		if lastCommon != kafka.NoOffset {
+			own.parted = lastCommon + 1
 			break
 		}
 		to = from

@@ -163,7 +163,11 @@ func (w work) tailOf(ctx context.Context, m stored.Mirror, t standbyTopic, p int
 			own.first = min(own.first, kept.From)
 		}
 	}
-	return meta.Tail{Partition: p, From: max(own.first, at.Start), Cut: own.firstOwed, End: at.End, Records: own.owed}, err
+	tail := meta.Tail{Partition: p, From: max(own.first, at.Start), Cut: own.firstOwed, End: at.End, Records: own.owed}
+	if apart := own.firstOwed - max(own.parted, s.repaired); own.owed > 0 && apart > 0 && w.Broker.Metadata.RequireUpgraded(ctx) == nil {
+		tail.Apart = apart
+	}
+	return tail, err
 }
 
 func offsetOf(byPartition []kafka.Offset, p int32) kafka.Offset {

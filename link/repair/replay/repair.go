@@ -227,7 +227,7 @@ func (r *repairRun) repairAll(ctx context.Context) error {
 		return err
 	}
 	r.bringLate(ctx)
-	return cmp.Or(r.confirmOverlaps(ctx, debts), r.confirmSuccession(ctx, debts), r.createStranded(ctx))
+	return cmp.Or(r.confirmOverlaps(ctx, debts), r.confirmSuccession(ctx, debts), r.createStranded(ctx), r.setStrandedConfigs(ctx))
 }
 
 func stopped(d *debt) bool { return d.kind == unmirrored && d.returnedMs == 0 }

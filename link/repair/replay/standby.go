@@ -31,7 +31,7 @@ func (l ledger) overlapDebt(a stored.Aside) *debt {
 	for _, t := range a.Tails {
 		if t.Records > 0 {
 			s := span{partition: t.Partition, to: noEnd, shared: noEnd, rescued: true, ofStandby: true}
-			l.owe(d, owed{span: s, first: t.Cut, cut: t.Cut, since: t.Cut, tail: t})
+			l.owe(d, owed{span: s, first: t.Cut, cut: t.Cut, since: t.Cut - t.Apart, tail: t})
 		}
 	}
 	return d

@@ -76,3 +76,19 @@ func (o OriginalConfigs) Keeps(first FirstTopic) (kept []string, unasked map[str
 	}
 	return kept, unasked
 }
+
+// ChangedOnOther lists the configs that somebody has changed on the other Kafka's topic while that was live, and nobody on the topic o since.
+// setBefore is o.Set from before that time. Each Kafka has its own configs for replication, so those never count.
+func (o OriginalConfigs) ChangedOnOther(setBefore map[string]string, other pushplan.Target) (changed []string) {
+	for _, name := range slices.Sorted(maps.Keys(o.Values)) {
+		value, isKnown := other.Configs[name]
+		_, isSetHere := o.Set[name]
+		_, isSetThere := other.Set[name]
+		differs := isKnown && (isSetHere || isSetThere) && !configplan.SameValue(value, o.Values[name])
+		isOfReplication := name == configplan.MinInSync || name == configplan.UncleanElection
+		if differs && !isOfReplication && o.Set[name] == setBefore[name] {
+			changed = append(changed, name)
+		}
+	}
+	return changed
+}

@@ -116,3 +116,15 @@ func repaired(img *meta.Image, m stored.Mirror) (ends []kafka.Offset) {
 	}
 	return ends
 }
+
+// NoteSetOnLive completes the copies of a link that makes the source of the old one live again. By these configs, the link later tells a change on
+// the standby from one on the live Kafka.
+func NoteSetOnLive(img *meta.Image, old *meta.Link, copies map[string]*meta.StandbyCopy) {
+	for _, m := range stored.Mirrors(img, old.ID) {
+		if c := copies[m.Topic.Name]; c != nil && c.SetOnLive == nil && m.Rec.Shape != nil {
+			next := *c
+			next.SetOnLive = stored.OriginalOf(m.Topic, m.Rec).Set
+			copies[m.Topic.Name] = &next
+		}
+	}
+}

@@ -101,3 +101,25 @@ func Stranded(link *meta.Link) []string {
 	}
 	return slices.Sorted(maps.Keys(link.Pair.Stranded))
 }
+
+// WithStrandedConfigs lists the topics whose configs were changed on the standby of a pair while it was live, and not on the live Kafka.
+func WithStrandedConfigs(link *meta.Link) []string {
+	if link.Pair == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(link.Pair.StrandedConfigs))
+}
+
+// ForgetStrandedConfigs returns the changes that take some topics off that list. link can be nil.
+func ForgetStrandedConfigs(link *meta.Link, topics []string) []meta.Change {
+	if link == nil || link.Pair == nil {
+		return nil
+	}
+	next := *link
+	next.Pair = new(*link.Pair)
+	next.Pair.StrandedConfigs = maps.Clone(link.Pair.StrandedConfigs)
+	for _, name := range topics {
+		delete(next.Pair.StrandedConfigs, name)
+	}
+	return []meta.Change{meta.PutLink(&next)}
+}

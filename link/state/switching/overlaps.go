@@ -2,6 +2,7 @@ package switching
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -16,6 +17,8 @@ var (
 		"--partitions {{.N}}', and then {{.Use `REPAIR`}}.")
 	TopicsAreStranded = kind("STANDBY_OVERLAP", "These topics were created on the standby while it was live, and the live Kafka lacks them: {{.List}}. "+
 		"A repair creates them there, and a second one delivers their records.")
+	ConfigsAreStranded = kind("STANDBY_OVERLAP", "The configs of these topics were changed on the standby while it was live, and the live Kafka has "+
+		"the old values: {{.List}}. A repair sets the new ones there.")
 	OverlapNeedsChoice = kind("STANDBY_OVERLAP", "The standby gets its new copy of {{.List}} when you have chosen about the held-back records.")
 	OverlapIsSaved     = kind("STANDBY_OVERLAP", "The standby needs a new copy of {{.List}}. Hawser first saves the records that only the standby has."+
 		"{{if .Text}} That fails for now: {{.Sentence}}{{end}}")
@@ -42,6 +45,7 @@ func (j *judging) overlaps() {
 	img := j.link.Image
 	if !j.link.Step.Open() {
 		j.Errors.about(TopicsAreStranded, stored.Stranded(j.link.Link))
+		j.Errors.about(ConfigsAreStranded, stored.WithStrandedConfigs(j.link.Link))
 	}
 	overlapping := those(j.topics, j.hasOverlap)
 	if len(overlapping) == 0 {
@@ -118,9 +122,31 @@ func (j *judging) keptOnOneKafka() {
 	}
 }
 
+// findsMoreSoon reports whether hawser is still finding or saving the standby's own records. A repair would stop when it finds more than its plan has
+// shown.
+func (j *judging) findsMoreSoon() bool {
+	isSaving := slices.ContainsFunc(j.Errors, func(n Note) bool { return n.Kind == OverlapIsSaved && n.Text == "" })
+	return isSaving || j.Errors.has(OverlapNeedsRepair) && slices.ContainsFunc(j.topics, j.isAboutToBeCompared)
+}
+
+// comparesFor is how long most comparisons take. That of a large table must not delay the repair of the other topics.
+const comparesFor = time.Minute
+
+func (j *judging) isAboutToBeCompared(t Topic) bool {
+	if !t.mirrors() || j.hasOverlap(t) {
+		return false
+	}
+	sinceMs := t.Topic.CreatedMs
+	if p := stored.PushToStandby(j.link.Image, t.Rec); p != nil {
+		sinceMs = p.SinceMs
+	}
+	isEarlierCopy := stored.CopyOn(j.link.Link, t.Name) != nil || slices.Contains(stored.Stranded(j.link.Link), t.Name)
+	return isEarlierCopy && j.link.Now.Sub(time.UnixMilli(sinceMs)) < comparesFor
+}
+
 // pairAwaitsRepair reports whether a repair must confirm a new copy, or the reversal.
 func (j *judging) pairAwaitsRepair() bool {
-	if j.Errors.has(OverlapNeedsRepair) || j.Errors.has(TopicsAreStranded) {
+	if j.Errors.has(OverlapNeedsRepair) || j.Errors.has(TopicsAreStranded) || j.Errors.has(ConfigsAreStranded) {
 		return true
 	}
 	return stored.AwaitsRepair(j.link.Image, j.link.Link.ID) && j.sourceAnswers() && !j.Switching

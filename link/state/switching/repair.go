@@ -26,6 +26,9 @@ func (j *judging) repairs() {
 // owesRepair reports whether a repair has work that needs no choice.
 func (j *judging) owesRepair() bool {
 	img := j.link.Image
+	if j.findsMoreSoon() {
+		return false
+	}
 	return j.Warnings.has(Unrepaired) || j.pairAwaitsRepair() || slices.ContainsFunc(stored.SetAside(img, j.link.Link.ID), func(a stored.Aside) bool {
 		return a.Owed(img) && !a.Disputed || a.Temporary != nil && (j.Live == api.LiveSource || j.NotAStandby)
 	})

@@ -129,6 +129,9 @@ func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, stop re
 	link.Pair = nextPair(old.Pair, how, ids, r.links.NewUndo())
 	link.Pair.Copies = reversal.Copies(img, old, how.Turns, stop)
 	stored.AddOverlaps(link.Pair.Copies, how.Overlaps)
+	if how.WasLive && !how.Turns {
+		reversal.NoteSetOnLive(img, old, link.Pair.Copies)
+	}
 	reversal.PassUnselected(img, old, link.Pair, how.Turns, how.Left)
 	target.Owners = stored.CarryOwners(img, old)
 	target.Owners.ACLs = reversal.WithLeftLocks(target.Owners.ACLs, link.Pair, link.RemoteClusterID)

@@ -48,7 +48,7 @@ func nextPair(old *meta.Pair, how Replacement, ids newIDs, newUndo string) *meta
 	if old != nil {
 		next.ID, next.Undo, next.Count = old.ID, old.Undo, old.Count
 		if !how.Turns && how.Rebuilt == "" {
-			next.Stranded = old.Stranded
+			next.Stranded, next.StrandedConfigs = old.Stranded, old.StrandedConfigs
 		}
 		next.Overtook = old.Switched != how.Turns || old.Overtook && !old.Switched
 	}

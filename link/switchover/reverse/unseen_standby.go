@@ -53,6 +53,9 @@ func (r *Runner) compareStandby(ctx context.Context) error {
 	c.LastSeen = c.Pair.SharedBy(target.RemoteClusterID)
 	c.noteStandbyIDs(target)
 	out, err := c.repeat(ctx)
+	if err == nil {
+		err = c.repeatGrants(ctx)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,45 @@
+package reverse
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/aclplan"
+	"github.com/hawserio/hawser/link/state/stored"
+)
+
+// repeatGrants gives the live Kafka the ALLOWs that the standby has got while it was live. It follows repeat, which has read both Kafkas.
+func (c *returned) repeatGrants(ctx context.Context) error {
+	img := c.broker.Metadata.Image() // it has each lock that was on the standby when that was read
+	link, target := img.Links[c.id], stored.TargetOf(img, c.id)
+	if link == nil || link.Pair == nil || target == nil {
+		return nil
+	}
+	set, err := settings.Read(link.Name, settings.All(link))
+	if err != nil {
+		return err
+	}
+	c.Pair.Select = func(list []aclplan.ACL) []aclplan.ACL {
+		return aclplan.ACLFacts{Source: list, Match: set.ACLs.Match, OfTopics: set.ACLs.OfTopics()}.Selected()
+	}
+	granted := c.Granted(func(topic string) bool {
+		_, isMirrored := c.oldIDs[topic]
+		return isMirrored || set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(topic) && !slices.Contains(link.Pair.OwnTopics, topic)
+	}, stored.Locks(img, target.ID))
+	if len(granted) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	if isRebuilt, err := c.lacksMostTopics(ctx); err != nil || isRebuilt {
+		return err
+	}
+	if err := leaders.Change(ctx, c.broker, func() error { return c.live.CreateACLs(ctx, granted) }); err != nil {
+		return fmt.Errorf("give the live Kafka the new ACLs of the standby: %w", err)
+	}
+	c.broker.AuditACLs("push-create-acls", c.name, granted)
+	return nil
+}
