@@ -36,7 +36,8 @@ func (r *repairRun) laterDebts(name string) []*debt {
 // removedDebt returns the records of a quarantine topic. Whoever names it has chosen them, as the owner of held-back records does.
 func (r *repairRun) removedDebt(quarantine string) *debt {
 	d := &debt{job: &job{Outcome: Outcome{Topic: quarantine}}, kind: heldBack}
-	if d.Err = d.find(r.img, Command{}); d.Err == nil {
+	d.Err = d.find(r.img, Command{})
+	if d.Err == nil {
 		d.Err = d.planQuarantine(r.img, quarantine)
 	}
 	switch {

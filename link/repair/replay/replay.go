@@ -119,7 +119,8 @@ func (r *replayRun) namesByLink(img *meta.Image) map[string][]string {
 	byLink := map[string][]string{}
 	for _, name := range distinct(names) {
 		j := &job{Outcome: Outcome{Topic: name}}
-		if j.Err = j.find(img, r.Command); j.Err != nil {
+		j.Err = j.find(img, r.Command)
+		if j.Err != nil {
 			r.outcomes = append(r.outcomes, j.Outcome)
 			continue
 		}

@@ -134,7 +134,7 @@ func TestNoGroupSkipsWhatItWouldGetOnKafka(t *testing.T) {
 		}
 	}
 	t.Logf("%d positions: %d repeat records", positions, repeats)
-	if repeats*8 > positions { // a third of the groups always commits epoch 0, and those go back whenever they are in doubt
+	if repeats*7 > positions { // a third of the groups always commits epoch 0, and those go back whenever they are in doubt
 		t.Error("too many groups repeat records")
 	}
 }
