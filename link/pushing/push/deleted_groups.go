@@ -16,7 +16,6 @@ import (
 	"github.com/hawserio/hawser/link/state/offsetplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
-	"github.com/hawserio/hawser/meta"
 )
 
 // Someone deletes a group while hawser is live, so that it starts again. The source still has its offsets from before the failover, so the failback
@@ -25,37 +24,27 @@ import (
 // repeatGroupDeletions never holds up a failback. It returns a warning for each push whose source keeps such offsets.
 func (r *finisher) repeatGroupDeletions(ctx context.Context, target source.Target, jobs []*job) map[*job][]string {
 	img, warnings := r.broker.Metadata.Image(), map[*job][]string{}
-	uses := sync.OnceValues(func() (map[string]offsetplan.GroupUse, error) { return leaders.UsesWithShares(ctx, r.broker, nil) })
+	jobs = where(jobs, func(j *job) bool {
+		return j.Failback && j.method() != pushplan.DiscardWrites && stored.AtStop(img, img.Mirrors[j.Topic]) != nil
+	})
+	if len(jobs) == 0 {
+		return warnings
+	}
+	uses, err := leaders.UsesWithShares(ctx, r.broker, nil)
 	others := sync.OnceValues(func() (map[string]offsetplan.TargetGroup, error) { return target.OtherGroups(ctx) })
 	for _, j := range jobs {
-		stopped := stoppedCopy(img, j)
-		if stored.AtStop(img, stopped) == nil {
-			continue
-		}
-		here, err := uses()
 		if err != nil {
-			warnings[j] = []string{fmt.Sprintf("The source keeps the offsets of any group that was deleted since the topic has left it, because hawser "+
-				"could not list the groups: %v", err)}
+			warnings[j] = []string{fmt.Sprintf("The source keeps the offsets of any group that was deleted on this cluster, because hawser could "+
+				"not list the groups: %v", err)}
 			continue
 		}
-		deleted := outage.DeletedGroups(img, stored.NewMirror(stopped, j.topic), here)
+		deleted := outage.DeletedGroups(img, stored.NewMirror(img.Mirrors[j.Topic], j.topic), uses)
 		if kept, why := r.deleteUnchanged(ctx, target, j.Target.Name, deleted, others); len(kept) > 0 {
 			warnings[j] = []string{fmt.Sprintf("The groups %s were deleted on this cluster, but the source keeps their offsets, because %s. If they "+
 				"must start again, delete them there with kafka-consumer-groups.sh.", brief.Quoted(kept), why)}
 		}
 	}
 	return warnings
-}
-
-// stoppedCopy returns the mirror record that has the groups of the source at the time when a returning topic has left it, or nil.
-func stoppedCopy(img *meta.Image, j *job) *meta.Mirror {
-	if j.Failback && j.method() != pushplan.DiscardWrites {
-		return img.Mirrors[j.Topic]
-	}
-	if ret := stored.ServedReturn(img, j.Push); ret != nil && stored.IsHidden(img.Links[j.Link]) {
-		return img.Mirrors[ret.Copy]
-	}
-	return nil
 }
 
 // deleteUnchanged deletes the offsets of some groups on a topic, if they are still the given ones. It returns the other groups, with one reason.

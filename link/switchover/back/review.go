@@ -74,6 +74,10 @@ func (c *candidate) describeChanges() {
 	case c.ret.Starts == nil:
 		say("Compare the whole topic with the target's. If they differ, change nothing.")
 	}
+	hasDeleted := func(p wayback.Partition) bool { return p.Source.Start < min(p.Target.Start, p.Source.End) }
+	if c.ret.Recreate == nil && slices.ContainsFunc(c.parts, hasDeleted) {
+		say("Keep the log start of the source, which has records that the target has deleted. If you have erased those, erase them there too.")
+	}
 	if c.ret.LocksSource {
 		say("Lock the topic until the copy is complete.")
 	}
