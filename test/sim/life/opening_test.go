@@ -12,6 +12,7 @@ func TestEveryWayToOpenACopyIsSafe(t *testing.T) {
 	const (
 		toHawser           = "hawser link create prod --source-bootstrap-server KAFKA --config-file testdata/admin.properties --auto-mirror * --sync-groups * --sync-acls"
 		ofTopics, ofLink   = "hawser mirror failover --pattern .* --link prod --wait", "hawser link failover prod --yes"
+		release            = "hawser link release prod --source-bootstrap-server TARGET --admin-config testdata/target.properties --yes"
 		onHawser, onTarget = "here", "target"
 	)
 	for name, c := range map[string]struct {
@@ -27,6 +28,7 @@ func TestEveryWayToOpenACopyIsSafe(t *testing.T) {
 		"a whole standby":          {"protect", ofLink, onHawser, true, true},
 		"topics of a move":         {"move --auto-mirror * --yes", ofTopics, onTarget, true, true},
 		"a whole move":             {"move --auto-mirror * --yes", ofLink, onTarget, true, true},
+		"a released pair":          {"move --protect --yes", release, onTarget, true, false},
 		"a pair":                   {"move --protect --yes", ofLink, onTarget, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
