@@ -57,7 +57,8 @@ func (r Returned) Narrowed() []aclplan.ACL {
 	return slices.DeleteFunc(gone, func(a aclplan.ACL) bool {
 		o := r.Pair.Owners[a]
 		wasCut := o.Kind == Made && o.Kafka != r.Pair.Standby
-		return !wasCut || a.Denies() || onOld.includes(a) || !onNew.includes(a)
+		isInPattern := onNew.includes(a) && !onNew[a] // otherwise, somebody has granted it there since
+		return !wasCut || a.Denies() || onOld.includes(a) || !isInPattern
 	})
 }
 

@@ -25,9 +25,8 @@ var (
 	ReplacesGaps     = kind("Replace", "{{.Count `topic`}} on {{.TargetName}} with new copies, because the gap has used offsets there that {{.SourceName}} "+
 		"needs: {{.List}}")
 	UnprotectedInCopy = kind("", "The replaced topics have no standby until their new copies are complete, which takes as long as their first copy.")
-	UndoesAdminWork   = kind("", "Hawser copies the ACLs, quotas and group offsets of {{.SourceName}} to {{.TargetName}} again. So an ACL "+
-		"that was revoked only on {{.TargetName}} is granted again, and other changes there can be overwritten. To keep a change, make it on "+
-		"{{.SourceName}} too.")
+	UndoesAdminWork   = kind("", "Hawser copies the ACLs, quotas and group offsets of {{.SourceName}} to {{.TargetName}} again, so changes there "+
+		"can be overwritten. To keep a change, make it on {{.SourceName}} too. Access that was revoked on {{.TargetName}} ends on both Kafkas.")
 	PairWasUsed = kind("CLIENTS_ARRIVED", "Applications have written to, created or deleted {{.Count `topic`}} on {{.TargetName}} since the switch: "+
 		"{{.List}}. So it is not undone. {{.UseFirst `REPAIR`}}.")
 	NoSwitchToUndo = kind("", "{{.SourceName}} is live already, and there is no emergency switch to undo. To make {{.TargetName}} live, stop the "+
