@@ -131,7 +131,11 @@ func purgeThere(ctx context.Context, target source.Target, j *job, there pushpla
 		if err != nil || to <= bounds.Start {
 			return err
 		}
-		if why := noPurge(j.Push, there); why != "" {
+		why := pushplan.NoPurge(there)
+		if bounds.Start < stored.PartOf(j.Push, int32(p)).Kept { // later offsets have only what this failback has written
+			why = noPurge(j.Push, there)
+		}
+		if why != "" {
 			return blocked(pushplan.PurgeUndone(j.Target.Name, p, wanted[p], why))
 		}
 		return remote.DeleteBefore(to)

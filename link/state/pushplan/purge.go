@@ -50,7 +50,8 @@ func (f PushFacts) PurgesThere(method Method, n int) kafka.Offset {
 	if n >= len(f.PurgedTo) || !f.Known || method == Recreate {
 		return 0
 	}
-	if to, _ := PurgeThere(method, f.part(method, n, f.Parts[n]), f.PurgedTo[n]); to > f.Parts[n].Target.Start {
+	to, _ := PurgeThere(method, f.part(method, n, f.Parts[n]), f.PurgedTo[n])
+	if there := f.Parts[n].Target; min(to, there.End) > there.Start {
 		return to
 	}
 	return 0
