@@ -117,6 +117,7 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	if !rq.isStanding() {
 		c.nameLeftOut(ctx)
 		c.nameUnsure(decided)
+		c.namePaused()
 	}
 	if set.Window == 0 && decided.Dropped > 0 && !rq.isStanding() {
 		return c.checkInputIsKept()

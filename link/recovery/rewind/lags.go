@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/recovery/cut"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
 )
 
@@ -209,6 +210,20 @@ func (c *consistent) nameLeftOut(ctx context.Context) {
 	}
 	c.plan.Unproven = append(c.plan.Unproven, fmt.Sprintf("The standby has gone on without these partitions, which lack records since %s: %s. So "+
 		"transactions of %s can be incomplete.", timeText(sinceMs), some(names), ids))
+}
+
+// namePaused is for a command that leaves out topics which are not mirrored now. Those may lack their part of a transaction that stays.
+func (c *consistent) namePaused() {
+	var paused []string
+	for _, m := range stored.Mirrors(c.Broker.Metadata.Image(), c.Link) {
+		if m.State.Live() && m.State != mirror.Active && !c.sources[m.Rec.SourceTopic] {
+			paused = append(paused, m.Topic.Name)
+		}
+	}
+	if len(paused) > 0 && c.hasTransactions() {
+		c.plan.Unproven = append(c.plan.Unproven, fmt.Sprintf("These other topics are not mirrored now, so a transaction that also wrote to them can "+
+			"be incomplete: %s. To keep it whole, name them too.", some(paused)))
+	}
 }
 
 // nameUnsure names the transactions that a preview drops, although the standby can have a part of them by the time of the last cut. That needs a
