@@ -161,7 +161,7 @@ func (s LinkStatus) DeletionWarnings() (list []string) {
 		switch c.Code {
 		case "RECORDS_STRANDED", "RECORDS_HELD_BACK", "NAME_HAS_NEW_READERS", "SOURCE_LOST_RECORDS", "SOURCE_MASS_DELETION", "SOURCE_TOPIC_DELETED",
 			"SOURCE_TOPIC_REPLACED", "SOURCE_DELETED_RECORDS":
-			list = append(list, "Without the link, no repair can deliver these records. "+c.Message)
+			list = append(list, "Without the link, 'hawser link repair' cannot deliver these records. "+c.Message)
 		case "OFFSETS_STRANDED", "RECORDS_KEPT":
 			list = append(list, c.Message)
 		case "SOURCE_DOWN", "LINK_PAUSED":

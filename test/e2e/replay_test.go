@@ -69,8 +69,8 @@ func TestReplay_BeforeAndAfterAFailback(t *testing.T) {
 		t.Errorf("the replayed record is %+v", got)
 	}
 	wantValues(t, w.h.Kafka, table, "new")
-	w.h.says(0, "mirror replay --overwrite-keys "+table, "Replayed 1 record ")
-	wantValues(t, w.h.Kafka, table, "new old")
+	w.h.says(0, "mirror replay "+table, "An earlier command has held records back")
+	w.h.says(0, "link repair east --yes --discard "+table)
 	eventually.Within(t, time.Minute, "no record is stranded", func() (bool, string) {
 		out, _ := w.h.CLI("link", "check", "east")
 		n, known := w.h.Metric("hawser_mirror_stranded_records", `topic="`+gap+`"`)

@@ -35,6 +35,8 @@ type Choice struct {
 	// OlderKeys counts the keys that would get an older value. It is unknown if Uncounted is set.
 	OlderKeys int64
 	Uncounted bool
+
+	hasTransactions bool
 }
 
 func (c *Choice) add(n note) {
@@ -52,6 +54,7 @@ func (c *Choice) add(n note) {
 		count(&c.TwiceUnread, n.Have)
 	}
 	c.Unseen = c.Unseen || n.Unseen
+	c.hasTransactions = c.hasTransactions || n.InTransaction
 	count(&c.Lack, n.Lack)
 	count(&c.Twice, n.Have)
 	count(&c.Unsure, n.Unsure)
@@ -107,6 +110,21 @@ func (r *repairRun) listChoices(ctx context.Context) {
 	for _, name := range slices.Sorted(maps.Keys(r.choices)) {
 		r.choices[name].SourceReplaced = r.wouldReplace(name)
 		r.out.Choices = append(r.out.Choices, *r.choices[name])
+	}
+	r.tellSplit()
+}
+
+// tellSplit is for a choice that may deliver only a part of a transaction. A held-back record no longer has its producer, so that is not certain.
+func (r *repairRun) tellSplit() {
+	var rest []string
+	for _, c := range r.out.Choices {
+		if c.hasTransactions {
+			rest = append(rest, c.Topic)
+		}
+	}
+	if r.deliversTransactions.Load() && len(rest) > 0 {
+		r.warn("These records were written in transactions, whose other parts may still be held back in %s. To keep the transactions whole, deliver "+
+			"those too.", explain.List(rest))
 	}
 }
 

@@ -23,8 +23,9 @@ const (
 type note struct {
 	delivery.Readers
 	// Since is where the live log ended then. It is kafka.NoOffset for a record without a note.
-	Since    kafka.Offset `json:"since"`
-	outdated bool
+	Since         kafka.Offset `json:"since"`
+	InTransaction bool         `json:"transactional,omitempty"`
+	outdated      bool
 }
 
 var noNote = note{Readers: delivery.Readers{Unseen: true}, Since: kafka.NoOffset}
@@ -33,7 +34,13 @@ func (p *pieceRun) noteOf(r judged) note {
 	if p.facts.Chosen {
 		return noNote
 	}
-	return note{Readers: p.facts.ReadersOf(r.Offset), Since: p.live.High, outdated: r.Key != nil && p.sieve.marked(r.Key)}
+	return note{Readers: p.facts.ReadersOf(r.Offset), Since: p.live.High, InTransaction: r.transactional,
+		outdated: r.Key != nil && p.sieve.marked(r.Key)}
+}
+
+// differsFrom compares a note with that of the record before. Offsets rise, so groups only leave one list and join the other.
+func (n note) differsFrom(before note) bool {
+	return len(n.Have) != len(before.Have) || len(n.Lack) != len(before.Lack) || n.InTransaction != before.InTransaction
 }
 
 // withNotes returns copies of the records for a quarantine topic.
@@ -41,7 +48,7 @@ func withNotes(records []batch.Record, notes []note) []batch.Record {
 	noted := slices.Clone(records)
 	for i, n := range notes {
 		headers := slices.Clip(noted[i].Headers)
-		if i == 0 || len(n.Have) != len(notes[i-1].Have) || len(n.Lack) != len(notes[i-1].Lack) { // offsets rise, so groups only leave one and join the other
+		if i == 0 || n.differsFrom(notes[i-1]) {
 			text, _ := json.Marshal(n) //nolint:errchkjson // it has only strings and numbers
 			headers = append(headers, batch.Header{Key: []byte(noteHeader), Value: text})
 		}

@@ -201,6 +201,9 @@ func (p *pieceRun) add(of batch.Batch, record batch.Record, harm delivery.Reason
 	case p.debt.kind != heldBack && p.earlier.hasNewer(record):
 		harm = delivery.Outdated
 	}
+	if p.note.InTransaction && harm == delivery.Lacking {
+		p.repair.deliversTransactions.Store(true)
+	}
 	p.chunk = append(p.chunk, judged{compare.Detached(record), harm, of.IsTransactional()})
 	p.size += sizeOf(record)
 	p.codec = of.Codec()

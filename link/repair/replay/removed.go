@@ -42,6 +42,8 @@ func (r *repairRun) removedDebt(quarantine string) *debt {
 	}
 	switch {
 	case d.Err != nil:
+	case d.link != "" && isRestoredByRepair(d.quarantine):
+		d.Err = fmt.Errorf("only a repair restores these records. Run 'hawser link repair %s --topics %s'", d.link, quarantine)
 	case d.Topic == config.SchemasTopic:
 		d.Err = errOneSchemaID
 	case configplan.Compacts(d.topic.Configs[cleanupPolicy]) && !r.replay.OverwriteKeys:
@@ -51,6 +53,13 @@ func (r *repairRun) removedDebt(quarantine string) *debt {
 		r.owe(d, owed{span: s})
 	}
 	return d
+}
+
+// isRestoredByRepair reports whether a quarantine topic has a deleted topic, purged records, or those of a standby. Their repair keeps its own
+// progress, so a replay beside it could write them twice.
+func isRestoredByRepair(quarantine *meta.Topic) bool {
+	a := quarantine.Aside
+	return a != nil && (a.Whole != nil || a.Cause == meta.CausePurged || a.Cause == meta.CauseOverlap)
 }
 
 func (j *job) planQuarantine(img *meta.Image, name string) error {

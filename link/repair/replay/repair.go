@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -80,6 +81,8 @@ type repairRun struct {
 	readTo      map[kafka.PartitionID]kafka.Offset // on the source of a move; exclusive
 	decided     map[string]decision
 	hasListed   bool // out has the choices
+	// deliversTransactions says that a choice has records that were written in transactions.
+	deliversTransactions atomic.Bool
 
 	// next is set if the link is a pair whose old Kafka is to become the standby. standbyGroups is read only for overlaps.
 	next          *succession

@@ -191,20 +191,19 @@ func (r *repairRun) replayAll(ctx context.Context, names []string) error {
 	if err := r.payRecords(ctx, owed); err != nil {
 		return err
 	}
+	if r.deliversTransactions.Load() {
+		r.listChoices(ctx)
+	}
 	r.addOutcomes(names)
 	return nil
 }
 
-// repairedTopics returns the topics whose debts the names mean. With OverwriteKeys, it also chooses the held-back records of the compacted ones.
-func (r *repairRun) repairedTopics(names []string) (topics []string) {
+// repairedTopics returns the topics whose debts the names mean.
+func (l ledger) repairedTopics(names []string) (topics []string) {
 	for _, name := range names {
-		topic := name
-		if meta.IsQuarantine(name) {
-			topic, _ = r.img.OriginalOf(name)
-		} else if r.overwritesKeys(r.img.TopicByName(name)) {
-			r.decided[name] = deliverAll
-		}
-		if topic == name || r.isOwed(name) {
+		if !meta.IsQuarantine(name) {
+			topics = append(topics, name)
+		} else if topic, _ := l.img.OriginalOf(name); l.isOwed(name) {
 			topics = append(topics, topic)
 		}
 	}
@@ -311,10 +310,21 @@ func (r *repairRun) addOutcomes(names []string) {
 		r.replay.outcomes = append(r.replay.outcomes, o)
 	}
 	for _, name := range names {
-		if j := (&job{Outcome: Outcome{Topic: name}}); len(r.replay.Topics) > 0 && !told[name] && j.find(r.img, Command{}) == nil {
+		j := &job{Outcome: Outcome{Topic: name}}
+		if j.find(r.img, Command{}) != nil || told[name] {
+			continue
+		}
+		if !meta.IsQuarantine(name) && len(r.heldDebts(name)) > 0 {
+			j.warn("An earlier command has held records back. %s", r.howToChoose())
+		}
+		if len(r.replay.Topics)+len(j.Warnings) > 0 {
 			r.replay.outcomes = append(r.replay.outcomes, j.Outcome)
 		}
 	}
+}
+
+func (r *repairRun) howToChoose() string {
+	return fmt.Sprintf("To choose what happens to them, run 'hawser link repair %s'.", r.link.Name)
 }
 
 // unwritten says why records of a debt are held back or skipped.
@@ -326,8 +336,7 @@ func (r *repairRun) unwritten(d *debt) (texts []string) {
 		case why.Action() == delivery.Skip:
 			texts = append(texts, fmt.Sprintf("The replay skips %s, because %s.", records, reasonWords[why]))
 		default:
-			texts = append(texts, fmt.Sprintf("The replay holds back %s, because %s. To choose what happens to them, run 'hawser link repair %s'.",
-				records, reasonWords[why], r.link.Name))
+			texts = append(texts, fmt.Sprintf("The replay holds back %s, because %s. %s", records, reasonWords[why], r.howToChoose()))
 		}
 	}
 	return texts

@@ -130,7 +130,7 @@ func Decide(p Partition, r Record) Reason {
 		return Replaced
 	case isValue:
 		return Lacking
-	case p.Kept && p.ReadByAll(r.Offset):
+	case p.Kept && !r.Transactional && p.ReadByAll(r.Offset): // the rest of a transaction may be delivered
 		return Kept
 	case harm != Lacking:
 		return harm

@@ -13,6 +13,7 @@ import (
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/obstacle"
+	"github.com/hawserio/hawser/link/state/wayback"
 )
 
 // The logs of a topic allow its return. This file checks its configs and groups, and says what will change.
