@@ -88,6 +88,7 @@ func (r *round) append(b batch.Batch) error {
 	r.sequence = batch.AddSequence(r.sequence, n)
 	alone := !r.knownProducer || old
 	r.knownProducer = !old
+	r.producerKeptUntil = r.oldFrom(b)
 	if alone {
 		return r.drain(0)
 	}
@@ -96,7 +97,11 @@ func (r *round) append(b batch.Batch) error {
 
 // isOld reports whether Kafka may forget the producer after a batch. It goes by the timestamp, and not by the time of the append.
 func (r *round) isOld(b batch.Batch) bool {
-	return r.leader.Broker.Now().Sub(time.UnixMilli(b.MaxTimestamp())) > r.oldAfter
+	return r.leader.Broker.Now().After(r.oldFrom(b))
+}
+
+func (r *round) oldFrom(b batch.Batch) time.Time {
+	return time.UnixMilli(b.MaxTimestamp()).Add(r.oldAfter)
 }
 
 // drain waits until at most keep batches have no response.

@@ -136,13 +136,13 @@ func (f *follower) await(p *partition.Partition, at partition.Offsets, from kafk
 	wakeup.Send(f.alarm.C)
 }
 
-// resumeQuickly replaces the six requests of resume with two. It reports whether the target's end and sequence number are still those that this
+// resumeQuickly replaces the six requests of resume with one or two. It reports whether the target's end and sequence number are still those that this
 // writer has left. Nobody else has written then, and nothing was lost.
 func (r *round) resumeQuickly() (bool, error) {
 	if !r.byAppend || !r.Known || r.leader.Broker.Now().Sub(r.contacted) >= recheckEvery {
 		return false, nil
 	}
-	found, err := r.remote.Tip(r.producer())
+	found, err := r.askProducer(r.remote.Tip)
 	if err != nil || !found.Known || found.Sequence != r.expected || found.End != r.Pushed.Target {
 		return false, err
 	}

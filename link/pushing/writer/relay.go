@@ -41,9 +41,10 @@ type script struct {
 }
 
 type scriptState struct {
-	next          kafka.Offset
-	sequence      int32
-	knownProducer bool
+	next              kafka.Offset
+	sequence          int32
+	knownProducer     bool
+	producerKeptUntil time.Time
 }
 
 func (s *script) add(a source.Append) {
@@ -95,6 +96,7 @@ func (r *round) relay(page compare.Page) error {
 	r.agent, r.AgentError = agentUse{done: done}, ""
 	r.noteRelayed(s, done)
 	now := s.after[done-1] // the agent has not sent the others
+	r.producerKeptUntil = now.producerKeptUntil
 	r.markersInDoubt, r.Pushed, r.sequence, r.knownProducer = false, Position{now.next, now.next}, now.sequence, now.knownProducer
 	return nil
 }
@@ -137,8 +139,8 @@ func (r *round) agentFailed(err error) error {
 // scriptOf returns the first appends of a page. There is at least one.
 func (r *round) scriptOf(page compare.Page) (*script, error) {
 	const markerWaves = 16
-	s := &script{scriptState: scriptState{r.Pushed.Target, r.sequence, r.knownProducer}, markersLeft: markerWaves * r.remote.MarkersMax(),
-		bytesLeft: 2 * max(len(r.room), batch.HeaderSize), most: min(max(2*r.agent.done, scriptLeast), scriptMax)}
+	s := &script{scriptState: scriptState{r.Pushed.Target, r.sequence, r.knownProducer, r.producerKeptUntil},
+		markersLeft: markerWaves * r.remote.MarkersMax(), bytesLeft: 2 * max(len(r.room), batch.HeaderSize), most: min(max(2*r.agent.done, scriptLeast), scriptMax)}
 	skipTo := func(end kafka.Offset) {
 		for s.next < end && !s.full() {
 			a := source.Append{Base: s.next, Markers: pushplan.Markers(s.next, s.sequence, min(int64(end-s.next), r.remote.MarkersMax()), r.attempt, 0)}
@@ -167,7 +169,8 @@ func (r *round) scriptOf(page compare.Page) (*script, error) {
 			old, n := r.isOld(run), run.Count()
 			a := source.Append{Base: s.next, Batch: run, Awaited: !s.knownProducer || old}
 			run.Stamp(pushplan.PushProducer, s.sequence)
-			s.scriptState, s.bytesLeft = scriptState{s.next + kafka.Offset(n), batch.AddSequence(s.sequence, n), !old}, s.bytesLeft-len(run)
+			s.scriptState = scriptState{s.next + kafka.Offset(n), batch.AddSequence(s.sequence, n), !old, r.oldFrom(run)}
+			s.bytesLeft -= len(run)
 			s.add(a)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
@@ -139,7 +140,7 @@ func (r *round) deleteBefore(to kafka.Offset) error {
 		if err := r.remote.DeleteBefore(to); err != nil {
 			return err
 		}
-		r.start = to
+		r.start, r.producerKeptUntil = to, time.Time{} // Kafka can forget a producer with its last batch
 		r.bounds.Start = to
 	}
 	return nil

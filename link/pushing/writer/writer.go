@@ -115,6 +115,9 @@ type writer struct {
 	served    time.Time    // when the partition last had its turn
 	contacted time.Time    // when the target last told all bounds of its log
 	expected  int32        // the sequence number after the last batch that was written
+	// producerKeptUntil is until when the target is sure to know the producer of that batch. It is zero if that is unknown.
+	producerKeptUntil time.Time
+	listed            listing
 
 	// attempt numbers the markers. While markersInDoubt is set, some of them may still arrive, so the next ones need another number.
 	attempt        int64
@@ -270,7 +273,7 @@ func (r *round) resume() error {
 	if same, err := r.resumeQuickly(); same || err != nil {
 		return err
 	}
-	found, err := r.remote.Producer(r.producer())
+	found, err := r.askProducer(r.remote.Producer)
 	if err != nil {
 		return err
 	}

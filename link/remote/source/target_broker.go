@@ -181,7 +181,8 @@ func (l *leader) Exchange(calls []*Call) {
 	l.mark(with(WriteMarkers))
 	l.deleteRecords(with(DeleteRecords))
 	l.listOffsets(with(AskProducer), consumer, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.HighBefore })
-	for some := range slices.Chunk(with(AskProducer, AskTip), describedAtOnce) {
+	described := slices.DeleteFunc(with(AskProducer, AskTip), func(c *Call) bool { return c.Producer == kafka.NoProducerID })
+	for some := range slices.Chunk(described, describedAtOnce) {
 		l.describeProducers(some)
 	}
 	bounded := with(AskBounds, AskProducer)
@@ -373,6 +374,9 @@ func (l *leader) listOffsets(calls []*Call, replica int32, isolation kafka.Isola
 			for _, p := range t.Partitions {
 				c := open.of(t.Topic, p.Partition)
 				*into(c) = kafka.Offset(p.Offset)
+				if replica == debuggingReplica {
+					c.Epoch = kafka.LeaderEpoch(p.LeaderEpoch)
+				}
 				c.fail(c.refused(p.ErrorCode, "list the offsets of", nil))
 				if p.Offset < 0 {
 					c.fail(kafka.Errorf(kafka.OffsetNotAvailable, "the other cluster does not know the offsets of %s yet", c.Partition))

@@ -19,6 +19,7 @@ type Partition interface {
 	// Producer returns the state of a producer together with the bounds.
 	Producer(id kafka.ProducerID) (Producing, error)
 	// Tip is Producer with fewer requests. Of the offsets, it has only End, which can be newer than the sequence number.
+	// With kafka.NoProducerID, neither asks for a producer.
 	Tip(id kafka.ProducerID) (Producing, error)
 	// Send queues a batch without copying it. Landed returns the offset of the oldest batch that it has not returned yet, once all replicas have
 	// it. Until then, its bytes must not change, and the other requests must not be made.
@@ -58,6 +59,8 @@ type Producing struct {
 	Known    bool
 	// HighBefore is the high watermark before the producer was read. The sequence number belongs to Bounds if that is equal to End.
 	HighBefore kafka.Offset
+	// Epoch is that of the leader which has told End. It is kafka.NoEpoch if the target does not say.
+	Epoch kafka.LeaderEpoch
 }
 
 // ErrNoTurn means that other partitions have used all memory until the time was over. Only Share and Fetch return it.
