@@ -22,6 +22,10 @@ import (
 //   - If a group has had members, Kafka counts from when the last one left, and ignores later commits. Only its deletion ends that. So hawser
 //     deletes such a group while its Kafka stands by, and commits its offsets again. After a crash in between, the next point commits them.
 //   - Otherwise, Kafka counts from the last commit of each partition. So the hand-over commits all offsets again, also the equal ones.
+//
+// A group of a move can start on the target at any time, and Kafka has no commit that fails if the offset has changed. So hawser could take back a
+// group that reads on between hawser's read and its commit. A move therefore renews only the offsets at the end of their partition, where no group
+// can read on until the topic opens. Those are the ones that stay unchanged for days.
 
 const (
 	// recreateEvery is the time between two looks for groups that have had members.
@@ -64,12 +68,11 @@ func (r *standby) recreateGroups(ctx context.Context, target source.Target, jobs
 	})
 }
 
-// renewOffsets is for the hand-over of a pair, and returns the jobs that may open. The groups have their offsets already, so an error only
-// delays them: a commit without an answer can still arrive, and must not take a group back that has started. A move renews nothing, because
-// its groups can start on the target at any time.
+// renewOffsets is for the hand-over of a pair or a move, and returns the jobs that may open. The groups have their offsets already, so an error only
+// delays them: a commit without an answer can still arrive, and must not take a group back that has started.
 func (r *finisher) renewOffsets(ctx context.Context, target source.Target, jobs []*job, handed map[kafka.TopicID]*carry.GroupPlan) []*job {
 	due := where(jobs, func(j *job) bool {
-		return stored.PolicyOf(j.Push).Final && handed[j.Topic] != nil && j.live.renewedBy.IsZero()
+		return stored.OfMove(j.Push) && handed[j.Topic] != nil && j.live.renewedBy.IsZero()
 	})
 	unanswered := target.Unanswered()
 	isInDoubt := r.recommit(ctx, target, due, handed) || target.Unanswered() != unanswered
@@ -85,12 +88,17 @@ func (r *finisher) renewOffsets(ctx context.Context, target source.Target, jobs 
 func (r *finisher) recommit(ctx context.Context, target source.Target, jobs []*job, handed map[kafka.TopicID]*carry.GroupPlan) (wasCutOff bool) {
 	ctx, cancel := context.WithTimeout(ctx, renewMax)
 	defer cancel()
-	plans := map[kafka.TopicID]*carry.GroupPlan{}
+	plans, byName := map[kafka.TopicID]*carry.GroupPlan{}, map[string]*job{}
 	for _, j := range jobs {
-		plans[j.Topic] = handed[j.Topic]
+		plans[j.Topic], byName[j.Target.Name] = handed[j.Topic], j
+	}
+	mayReadOn := func(c offsetplan.Commit) bool {
+		j := byName[c.TopicPartition.Topic]
+		return j == nil || !stored.PolicyOf(j.Push).Final && c.Offset < stored.PartOf(j.Push, c.TopicPartition.Partition).Target
 	}
 	ids := idsOnTarget(jobs)
 	err := r.withOffsets(ctx, target, slices.Sorted(maps.Keys(placedGroups(plans))), targetNames(jobs), func(group string, read source.GroupOffsets) error {
+		read.List = slices.DeleteFunc(read.List, mayReadOn)
 		return target.Recommit(ctx, group, read, ids)
 	})
 	if err != nil {
