@@ -24,11 +24,11 @@ var topicDefaults = map[string]string{
 	"unclean.leader.election.enable": "false", "local.retention.ms": "-2", "remote.storage.enable": "false",
 }
 
-// brokerDefaults also has the levels of three features.
+// brokerDefaults also has the levels of the features.
 var brokerDefaults = map[string]string{
 	"authorizer.class.name": "", "auto.create.topics.enable": "false", "delete.topic.enable": "true", "log.cleaner.enable": "true",
 	"num.partitions": "1", "offsets.retention.minutes": "10080", "producer.id.expiration.ms": "86400000", "share.version": "1", "transaction.version": "2",
-	"metadata.version": "33",
+	"metadata.version": "33", "group.version": "1", "streams.version": "0",
 }
 
 func merged(layers ...map[string]string) map[string]string {
@@ -56,13 +56,14 @@ func (c *Cluster) SetBrokerConfig(name, value string) {
 	maps.Copy(c.defaults, config.TopicDefaults(c.settings))
 }
 
-// Before4 gives the cluster the transactions and the cleaner of Kafka 3.9, and turns share groups off.
+// Before4 gives the cluster the transactions and the cleaner of Kafka 3.9, and turns the newer group protocols off.
 func (c *Cluster) Before4() {
 	defer c.lock()()
 	c.before4 = true
 	c.settings["metadata.version"] = "21"
 	c.settings["transaction.version"] = "0"
 	c.settings["share.version"] = "0"
+	c.settings["group.version"] = "0"
 }
 
 // Policy lets f refuse the configs that a topic would have set, with POLICY_VIOLATION. It must not use the cluster.

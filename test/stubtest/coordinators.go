@@ -16,6 +16,10 @@ import (
 // internalTopics has the logs of the coordinators, by their type in FindCoordinator.
 var internalTopics = []string{kafka.ConsumerOffsetsTopic, kafka.TransactionStateTopic, kafka.ShareStateTopic}
 
+// replicationFactors has the broker configs that can ask for more replicas than a cluster has brokers.
+var replicationFactors = map[string]string{kafka.TransactionStateTopic: "transaction.state.log.replication.factor",
+	kafka.ShareStateTopic: "share.coordinator.state.topic.replication.factor"}
+
 func isInternal(topic string) bool { return slices.Contains(internalTopics, topic) }
 
 // coordinators is what the internal topics add up to. Only replay changes it, so damage of those topics has the same effect as in Kafka.
@@ -94,7 +98,7 @@ func (c *Cluster) logOf(topic, key string) kafka.TopicPartition {
 	const partitions = 2
 	if c.topics[topic] == nil {
 		replicas := int16(-1)
-		if factor := "transaction.state.log.replication.factor"; topic == kafka.TransactionStateTopic && c.settings[factor] != "" {
+		if factor := replicationFactors[topic]; c.settings[factor] != "" {
 			replicas = int16(c.number(factor))
 		}
 		// With too few brokers, the topic stays missing, and so does its coordinator.

@@ -241,7 +241,7 @@ func (c *connection) seesTopicsOf(group string) (code kafka.ErrorCode) {
 func (c *connection) describeConsumerGroups(req *kmsg.ConsumerGroupDescribeRequest, resp *kmsg.ConsumerGroupDescribeResponse) {
 	for _, group := range req.Groups {
 		m := c.members[group]
-		code := cmp.Or(c.onGroup("DESCRIBE", group), when(!m.modern, kafka.GroupIDNotFound), c.seesTopicsOf(group))
+		code := cmp.Or(c.enables("group.version"), c.onGroup("DESCRIBE", group), when(!m.modern, kafka.GroupIDNotFound), c.seesTopicsOf(group))
 		row := kmsg.ConsumerGroupDescribeResponseGroup{Group: group, ErrorCode: int16(code),
 			AuthorizedOperations: c.operations(req.IncludeAuthorizedOperations && code == kafka.None, "GROUP", group)}
 		if code == kafka.None && m.active {
@@ -252,6 +252,18 @@ func (c *connection) describeConsumerGroups(req *kmsg.ConsumerGroupDescribeReque
 			row.Members = append(row.Members, one)
 		}
 		resp.Groups = append(resp.Groups, row)
+	}
+}
+
+func (c *Cluster) enables(feature string) kafka.ErrorCode {
+	return when(c.number(feature) == 0, kafka.UnsupportedVersion)
+}
+
+// describeStreamsGroups never finds one.
+func (c *connection) describeStreamsGroups(req *kmsg.StreamsGroupDescribeRequest, resp *kmsg.StreamsGroupDescribeResponse) {
+	for _, group := range req.Groups {
+		code := cmp.Or(c.enables("streams.version"), c.onGroup("DESCRIBE", group), kafka.GroupIDNotFound)
+		resp.Groups = append(resp.Groups, kmsg.StreamsGroupDescribeResponseGroup{Group: group, ErrorCode: int16(code)})
 	}
 }
 

@@ -48,6 +48,7 @@ var handlers = map[kmsg.Key]handler{
 	kmsg.ListGroups:                   on(0, 5, (*connection).listGroups),
 	kmsg.DescribeGroups:               on(0, 5, (*connection).describeGroups),
 	kmsg.ConsumerGroupDescribe:        on(0, 1, (*connection).describeConsumerGroups),
+	kmsg.StreamsGroupDescribe:         on(0, 0, (*connection).describeStreamsGroups),
 	kmsg.LeaveGroup:                   on(3, 5, (*connection).leaveGroup),
 	kmsg.OffsetCommit:                 on(2, 9, (*connection).commitOffsets),
 	kmsg.DeleteGroups:                 on(0, 2, (*connection).deleteGroups),

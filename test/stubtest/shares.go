@@ -58,7 +58,7 @@ func (c *Cluster) storeShareRecord(r ranges.Record) kafka.ErrorCode {
 
 func (c *connection) describeShareGroups(req *kmsg.ShareGroupDescribeRequest, resp *kmsg.ShareGroupDescribeResponse) {
 	for _, group := range req.GroupIDs {
-		code := cmp.Or(c.onGroup("DESCRIBE", group), when(!c.isShareGroup(group), kafka.GroupIDNotFound), c.seesTopicsOf(group))
+		code := cmp.Or(c.enables("share.version"), c.onGroup("DESCRIBE", group), when(!c.isShareGroup(group), kafka.GroupIDNotFound), c.seesTopicsOf(group))
 		row := kmsg.ShareGroupDescribeResponseGroup{GroupID: group, ErrorCode: int16(code), GroupState: c.listed(group).GroupState,
 			AuthorizedOperations: c.operations(req.IncludeAuthorizedOperations, "GROUP", group)}
 		if m := c.members[group]; code == kafka.None && m.active {

@@ -194,8 +194,11 @@ type There struct {
 	AdminProblem string                     // why the stored admin credentials do not work
 	Moved        map[string]pushplan.Target // of a target: the topics that have opened there
 	Target       *There                     // what the target of the link has; nil if it has none
-	// FewerReplicas is only for a target.
-	FewerReplicas map[string]FewerReplicas
+	// NewerGroups has the groups that do not use the classic protocol, by their type. It is read only if the link has a target.
+	NewerGroups map[string][]string
+	// These are only for a target.
+	FewerReplicas    map[string]FewerReplicas
+	MissingProtocols map[string]MissingProtocol
 
 	// These are only for a target that stands by. LacksToWrite is about its source.
 	OwnTopics                 []string

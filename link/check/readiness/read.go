@@ -53,6 +53,10 @@ func (c *Checker) readSource(ctx context.Context, src Source, here Here, foundRe
 	}
 	note(partGroups, err)
 	note(partGroups, readGroups(ctx, src, &there))
+	if here.Target != nil {
+		there.NewerGroups, err = src.NewerGroups(ctx)
+		note(partGroups, err)
+	}
 	note("group configs", readGroupConfigs(ctx, src, here, &there))
 	if here.Recovery.TransactionSync {
 		there.HiddenLogs, err = HiddenLogs(ctx, src, len(there.Groups) > 0, len(here.Recovery.Transactional) > 0)

@@ -6,9 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/kafka"
@@ -43,29 +41,6 @@ type Standby struct {
 
 func (h Here) hasStandby() bool { return h.Target != nil && h.Target.Standby != nil }
 
-// lacksTransactions reports whether no transaction can begin on a Kafka. Kafka creates the topic of its transaction coordinators when a client first
-// asks for one, and hawser's copy never does. So this asks, which creates the topic before a disaster, or shows that Kafka cannot.
-func lacksTransactions(ctx context.Context, c Source) (bool, error) {
-	const ofTransactions, tries, pause = 1, 10, 500 * time.Millisecond
-	for range tries {
-		_, err := c.Coordinator(ctx, ofTransactions, probeName)
-		if kafka.CodeOf(err) != kafka.CoordinatorNotAvailable {
-			return false, err
-		}
-		found, err := c.Topics(ctx, []string{kafka.TransactionStateTopic})
-		if err != nil || len(found) == 0 {
-			return false, err
-		}
-		if kafka.CodeOf(found[0].Err) != kafka.UnknownTopicOrPartition { // the topic exists, and only this coordinator is away
-			return false, found[0].Err
-		}
-		if !backoff.Sleep(ctx, pause) {
-			return false, ctx.Err()
-		}
-	}
-	return true, nil
-}
-
 // readStandby tries the direction that the link does not use yet. The copy itself proves the other one.
 func readStandby(ctx context.Context, standby Source, here Here, from There, there *There, note func(part string, err error)) {
 	s := here.Target.Standby
@@ -80,7 +55,7 @@ func readStandby(ctx context.Context, standby Source, here Here, from There, the
 		there.Refusals.Undo = *kafka.MessageOf(err)
 	}
 	if len(here.Recovery.Transactional) > 0 {
-		there.LacksTransactions, err = lacksTransactions(ctx, standby)
+		there.LacksTransactions, err = lacksCoordinator(ctx, standby, ofTransactions)
 		note("transactions", err)
 	}
 	topics := slices.DeleteFunc(slices.Sorted(slices.Values(from.Topics)), func(name string) bool { return !here.serves(name) })

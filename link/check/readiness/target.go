@@ -97,6 +97,8 @@ func readTarget(ctx context.Context, here Here, from There, originals map[string
 	note(partTopics, err)
 	there.FewerReplicas, err = readReplicas(ctx, target, here, originals)
 	note("replicas", err)
+	there.MissingProtocols, err = readProtocols(ctx, target, here, from.NewerGroups)
+	note("group protocols", err)
 	here.Failback.ByAgents = false
 	err = readBrokers(ctx, target, here, there)
 	if err == nil && !there.Brokers.Configs.Complete() {
@@ -130,6 +132,7 @@ func (f findings) forTarget(here Here, there There) findings {
 		f.add(map[bool]string{true: Error, false: Warning}[n.IsError], n.Code, n.Subject, n.Fix, "%s", n.Text)
 	}
 	f.targetMarkers(here)
+	f.targetProtocols(*target)
 	if target.Brokers.Count == 0 {
 		return f
 	}

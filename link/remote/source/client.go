@@ -41,6 +41,8 @@ type Client interface {
 	Listed(kinds ...string) []string
 	Unlisted(group string) bool
 	KindOf(group string) string
+	NewerGroups(ctx context.Context) (byType map[string][]string, _ error)
+	LacksGroupProtocol(ctx context.Context, kind, group string) (bool, error)
 	AllGroupConfigs(ctx context.Context, groups []string, matches func(string) bool) (map[string]TopicConfigs, error)
 	Members(ctx context.Context, groups []string) (map[string]offsetplan.TargetGroup, error)
 	WatchCommits(ctx context.Context, changed func(groups []string)) error
