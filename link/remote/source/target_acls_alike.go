@@ -15,12 +15,17 @@ import (
 
 // Kafka compares each filter of a deletion with every ACL, on the thread that also elects leaders. A lock has one DENY for each topic and writer, so
 // opening 10,000 topics would take minutes. If all entries go that differ only in the name of their resource, one filter without a name removes them.
-// It could also match an entry that somebody has created a moment ago. The response lists what has gone, so hawser creates such an entry again.
+// It could also match an entry that somebody has created a moment ago. The response lists what has gone, so hawser creates such an entry again. But a
+// response can get lost, so only a deletion that would really occupy the controller uses such filters.
 
 const (
 	// alikeFrom is the number of entries from which they share a filter, and alikeMax the number that Kafka removes with one request.
-	alikeFrom = 500
+	alikeFrom = 20
 	alikeMax  = 10_000
+	// comparisonsMax is the number of filters times the number of ACLs that keeps a controller busy for a second or two.
+	comparisonsMax = 25_000_000
+	// filtersFew is the number of filters that are not worth a look at the number of ACLs.
+	filtersFew = 500
 )
 
 // withoutName returns what an entry has in common with those that can share its filter.
@@ -38,12 +43,12 @@ func (c *Cluster) deleteAlike(ctx context.Context, list []aclplan.ACL) ([]aclpla
 		}
 	}
 	maps.DeleteFunc(counts, func(_ aclplan.ACL, n int) bool { return n < alikeFrom || n > alikeMax })
-	if len(counts) == 0 {
+	if len(counts) == 0 || len(list) < filtersFew {
 		return list, nil
 	}
 	existing, err := c.ACLs(ctx)
-	if err != nil {
-		return nil, err
+	if err != nil || len(list)*len(existing) < comparisonsMax {
+		return list, err
 	}
 	goes := aclplan.ACLSet(list, true)
 	for _, a := range existing {
@@ -61,7 +66,12 @@ func (c *Cluster) deleteAllLike(ctx context.Context, like aclplan.ACL, goes map[
 	if err != nil {
 		return err
 	}
+	unanswered := c.Unanswered()
 	resp, err := change[*kmsg.DeleteACLsResponse](ctx, c, &kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{filterOf(one, nil)}})
+	if err != nil || c.Unanswered() != unanswered {
+		c.cfg.Logger.Warn("a request that removes this ACL from all resources has got no answer. If somebody has just created such an ACL, check that "+
+			"it still exists", "principal", like.Principal, "permission", like.Permission, "operation", like.Operation, "type", like.ResourceType)
+	}
 	if err != nil {
 		return err
 	}

@@ -14,16 +14,35 @@ import (
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
+func denyWrite(user, topic string) aclplan.ACL {
+	return aclplan.ACL{ResourceType: "TOPIC", Resource: topic, PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: "WRITE",
+		Permission: "DENY"}
+}
+
+func denyWrites(user string, topics int) (list []aclplan.ACL) {
+	for n := range topics {
+		list = append(list, denyWrite(user, fmt.Sprint("t", n)))
+	}
+	return list
+}
+
 func TestManyLocksShareAFilterThatSparesOtherEntries(t *testing.T) {
-	deny := func(user, topic string) aclplan.ACL {
-		return aclplan.ACL{ResourceType: "TOPIC", Resource: topic, PatternType: "LITERAL", Principal: "User:" + user, Host: "*", Operation: "WRITE",
-			Permission: "DENY"}
+	if n := filtersFor(t, 5000); n != 101 {
+		t.Errorf("%d filters, want one for app, and 100 for web", n)
 	}
-	var locks []aclplan.ACL
-	for n := range 600 {
-		locks = append(locks, deny("app", fmt.Sprint("t", n)), deny("web", fmt.Sprint("t", n)))
+}
+
+// A filter with a name cannot remove another entry, however late it arrives.
+func TestLocksThatKafkaRemovesQuicklyShareNoFilter(t *testing.T) {
+	if n := filtersFor(t, 1000); n != 1100 {
+		t.Errorf("%d filters, want one for each lock", n)
 	}
-	listed, unlisted := deny("web", "secret"), deny("app", "secret")
+}
+
+// filtersFor deletes so many locks of the user app, and 100 of web. Each user has another entry, which must stay.
+func filtersFor(t *testing.T, topics int) int64 {
+	locks := append(denyWrites("app", topics), denyWrites("web", 100)...)
+	listed, unlisted := denyWrite("web", "secret"), denyWrite("app", "secret")
 	stub := stubtest.NewCluster(t, 1)
 	stub.Authorize("ANONYMOUS")
 	stub.Grant(append(slices.Clone(locks), listed, unlisted)...)
@@ -45,7 +64,5 @@ func TestManyLocksShareAFilterThatSparesOtherEntries(t *testing.T) {
 	if left := stub.ACLs(); len(left) != 2 || !slices.Contains(left, listed) || !slices.Contains(left, unlisted) {
 		t.Errorf("these entries are left: %v", left)
 	}
-	if n := filters.Load(); n != 601 {
-		t.Errorf("%d filters, want one for app, and 600 for web", n)
-	}
+	return filters.Load()
 }
