@@ -163,7 +163,7 @@ func outageSections(r api.OutageReport) []reportSection {
 	if len(quarantine) > 0 {
 		loss = append(loss, "Quarantine topics: "+brief.List(quarantine, topicsShown))
 	}
-	sections = append(sections, reportSection{"What was not mirrored", loss})
+	sections = append(append(sections, reportSection{"What was not mirrored", loss}), comparedSections(r)...)
 	if len(r.Repairs) > 0 {
 		sections = append(sections, reportSection{"Repair", repairLines(r.Repairs)})
 	}
@@ -196,6 +196,23 @@ func outageSections(r api.OutageReport) []reportSection {
 		result = append(result, fmt.Sprintf("The switch took %.1f s.", float64(*back.ReadOnlyMs)/1000))
 	}
 	return append(append(sections, reportSection{"Result", result}), earlierSections(r)...)
+}
+
+// comparedSections says what hawser had compared on two Kafkas before their switch.
+func comparedSections(r api.OutageReport) []reportSection {
+	if r.StandbyClusterID == "" || r.Failover == nil {
+		return nil
+	}
+	s, text := r.Failover.Sample, "The report has no random sample of older records."
+	if s.AtMs != 0 {
+		text = fmt.Sprintf("Random samples on both Kafkas had %s. The last sample before the switch was at %s.", numbered(s.Records, "equal record"),
+			time.UnixMilli(s.AtMs).UTC().Format(time.RFC3339))
+	}
+	lines := []string{"Hawser reads each record back from the standby after it has copied it.", text}
+	if s.Topic != "" {
+		lines = append(lines, fmt.Sprintf("Warning: That sample differed in topic %s: %s.", s.Topic, s.Difference))
+	}
+	return []reportSection{{"What was compared", lines}}
 }
 
 // earlierSections lists the emergencies before the switch of a report, if it has any.

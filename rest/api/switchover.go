@@ -382,6 +382,8 @@ type ReportedFailover struct {
 	Transactions string     `json:"transactions,omitempty"`
 	Lines        []PlanLine `json:"lines,omitempty"`
 	Warnings     []string   `json:"warnings,omitempty"`
+	// Sample is what hawser had compared on both Kafkas of a pair before the switch.
+	Sample Sample `json:"sample,omitzero"`
 }
 
 // ReportedFailback is the second part of an OutageReport.

@@ -168,7 +168,7 @@ func (r *reporting) failover(p sw.Plan, principal string) {
 		r.StandbyClusterID = r.state.Clusters.Target.ID
 	}
 	r.Failover = &api.ReportedFailover{At: timeText(r.rec.FailoverMs), Principal: principal, Mode: p.Mode, Topics: p.Report.Topics, RPOMs: p.Report.RPOMs,
-		Transactions: p.Report.Transactions, Lines: lines(link.Name, naming(p.Clusters, p.Lines)), Warnings: warnings}
+		Transactions: p.Report.Transactions, Lines: lines(link.Name, naming(p.Clusters, p.Lines)), Warnings: warnings, Sample: p.Report.Sample}
 }
 
 // stops adds what the topics lacked when they stopped.

@@ -63,3 +63,16 @@ func WithLeftLocks(owners []meta.OwnedACL, next *meta.Pair, cluster string) []me
 	}
 	return owners
 }
+
+// WithLeftOpened returns a pair whose left topics have become live on its source. The link mirrors them, and continues them on its standby.
+func WithLeftOpened(pair meta.Pair) *meta.Pair {
+	copies := map[string]*meta.StandbyCopy{}
+	maps.Copy(copies, pair.Copies)
+	for name, c := range pair.Left {
+		if !c.Seam.TargetID.IsZero() {
+			copies[name] = turned(*c)
+		}
+	}
+	pair.Copies, pair.Left = copies, nil
+	return &pair
+}

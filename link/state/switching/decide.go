@@ -58,6 +58,7 @@ type Reported struct {
 	Topics, Moving int
 	RPOMs          *int64
 	Transactions   string
+	Sample         api.Sample       // of the standby of a pair
 	SinceMs        int64            // when the first topic left the source
 	Unmirrored     map[string]int64 // of the topics for which that is known
 	Assessed       []Assessment

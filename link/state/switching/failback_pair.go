@@ -66,15 +66,19 @@ func (d *deciding) switchPair() {
 		d.failOver(rq)
 		d.reportInherited()
 	}
+	if d.Target != nil && d.Target.Standing != nil {
+		d.Report.Sample = d.Target.Standing.Sample
+	}
 }
 
 // keepSource makes the Kafka live that the link mirrors.
 func (d *deciding) keepSource(rq api.FailoverRequest) {
 	mayHaveOpened := d.Step == pushplan.StepHere || d.Arrived
-	switch {
+	switch left := stored.LeftOnStandby(d.Link); {
+	case !d.Step.Open() && len(left) > 0:
+		d.openLeft(rq, left)
 	case !d.Step.Open():
-		d.Done = true
-		d.Summary.add(Note{Kind: IsLiveAlready, Clusters: d.Clusters})
+		d.isLiveAlready()
 	case d.Step == pushplan.StepFencing && !mayHaveOpened:
 		d.Mode = api.Planned
 		d.cancel()
@@ -92,6 +96,27 @@ func (d *deciding) keepSource(rq api.FailoverRequest) {
 		d.loseSince(rq, time.UnixMilli(cmp.Or(d.Record.FailoverMs, d.Record.StepMs)), d.Clusters)
 		d.replace(false, d.Clusters)
 	}
+}
+
+func (d *deciding) isLiveAlready() {
+	d.Done = true
+	d.Summary.add(Note{Kind: IsLiveAlready, Clusters: d.Clusters})
+}
+
+// openLeft is for a standby that dies while it has the only live copy of some topics. Their outdated copies on the source open.
+func (d *deciding) openLeft(rq api.FailoverRequest, left []string) {
+	if !d.isEmergency(rq, Action{Verb: ProbeTarget, Within: silenceMax}, d.Clusters, d.isLiveAlready) || !d.mayReplace(Probe, d.Clusters) {
+		return
+	}
+	ms := d.nowMs()
+	for _, c := range d.Link.Pair.Left {
+		ms = min(ms, cmp.Or(c.Seam.AtMs, d.Link.CreatedMs))
+	}
+	d.loseSince(rq, time.UnixMilli(ms), d.Clusters, left...)
+	d.Lines.add(Note{Kind: OpensLeft, Names: left, Clusters: d.Clusters})
+	d.Lines.add(Note{Kind: LocksLater, Clusters: d.Clusters})
+	d.Lines.add(Note{Kind: RestartsOnOld, Clusters: d.Clusters})
+	d.Replacement = &Replacement{OpensLeft: true}
 }
 
 // overtakeReversal makes the standby live while the new link has no mirror topic yet, so that it cannot fail over.
@@ -194,10 +219,10 @@ func (d *deciding) reverseBeside(left []string, wait reversal.Wait) {
 	}
 }
 
-// loseSince says what that Kafka lacks. Hawser has mirrored none of it.
-func (d *deciding) loseSince(rq api.FailoverRequest, since time.Time, clusters api.LinkClusters) {
-	d.Summary.add(Note{Kind: LacksSinceSwitch, Time: since, Clusters: clusters})
-	d.Warnings.add(Note{Kind: ReusesOffsets, Clusters: clusters})
+// loseSince says what that Kafka lacks, in some topics or in all. Hawser has mirrored none of it.
+func (d *deciding) loseSince(rq api.FailoverRequest, since time.Time, clusters api.LinkClusters, topics ...string) {
+	d.Summary.add(Note{Kind: LacksSinceSwitch, Time: since, Names: topics, Yes: len(topics) > 0, Clusters: clusters})
+	d.Warnings.add(Note{Kind: ReusesOffsets, Names: topics, Yes: len(topics) > 0, Clusters: clusters})
 	d.Before.add(Note{Kind: StopsOtherProducers, Clusters: clusters})
 	d.riskAll(api.RiskLoss)
 	rpo := d.Now.Sub(since)

@@ -26,7 +26,9 @@ var (
 		"two steps, and this is the first one. It stops no application. The same command then switches.")
 	CopiesBack        = kind("Copy", "the new records and group offsets of {{.Count `topic`}} from {{.TargetName}} to {{.SourceName}}: {{.List}}")
 	LeftHaveNoStandby = kind("NO_STANDBY", "These topics stay live on {{.TargetName}}, and have no standby until the others have returned there: "+
-		"{{.List}}. Their copies on {{.SourceName}} keep hawser's DENY ACLs meanwhile.")
+		"{{.List}}. Their copies on {{.SourceName}} keep hawser's DENY ACLs meanwhile. If {{.TargetName}} dies, switch to {{.SourceName}} again, which "+
+		"opens those copies.")
+	OpensLeft = kind("Open", "the outdated copies on {{.SourceName}} of the topics that had stayed on {{.TargetName}}: {{.List}}")
 
 	StandbyTooSlow = kind("", "The standby could not be opened within {{.Duration}}.{{if .Cause}} {{.Why}}{{end}}")
 )

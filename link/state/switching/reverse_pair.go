@@ -26,6 +26,8 @@ type Replacement struct {
 	Undone *Note
 	// Left has the topics that stay live on the Kafka that becomes the standby.
 	Left []string
+	// OpensLeft says that the links stay, and take in the topics that an earlier reversal has left out. Those become live on the source.
+	OpensLeft bool
 	// Overlaps has the topics of the standby whose new copies the operator has confirmed with this decision.
 	Overlaps map[string]*meta.Overlap
 	// Rebuilt is the ID of the cluster that takes the place of the standby, or "".

@@ -228,8 +228,13 @@ func (c *returned) change(ctx context.Context, bans, revoked []aclplan.ACL) erro
 	}
 	want := aclplan.ACLSet(revoked, false)
 	maps.Copy(want, aclplan.ACLSet(bans, true))
+	return awaitACLs(ctx, c.live, want)
+}
+
+// awaitACLs returns once all brokers of the live Kafka have some ACLs, or lack them.
+func awaitACLs(ctx context.Context, live source.Target, want map[aclplan.ACL]bool) error {
 	for {
-		if isShown, err := c.live.Settled(ctx, nil, want); isShown || err != nil {
+		if isShown, err := live.Settled(ctx, nil, want); isShown || err != nil {
 			return err
 		}
 		if !backoff.Sleep(ctx, restShort) {
