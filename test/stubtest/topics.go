@@ -86,6 +86,15 @@ func (c *Cluster) AddReplica(name string) {
 	})
 }
 
+// KeepOneReplica leaves each partition of a topic only its leader, as a reassignment can.
+func (c *Cluster) KeepOneReplica(name string) {
+	c.change(func() {
+		for _, q := range c.topics[name].parts {
+			q.replicas = []int32{q.leader}
+		}
+	})
+}
+
 // Widen adds partitions up to this number.
 func (c *Cluster) Widen(name string, partitions int32) error {
 	defer c.lock()()

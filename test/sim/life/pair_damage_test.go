@@ -77,7 +77,7 @@ func (s *damageStory) damage() {
 		return
 	}
 	p := s.standby.Partition(first(name))
-	switch kind := s.random.IntN(8); {
+	switch kind := s.random.IntN(9); {
 	case kind == 0 && p.Bounds().Start == 0:
 		s.do("target trim %s %d", name, min(2, p.Bounds().End))
 	case kind == 1:
@@ -92,6 +92,9 @@ func (s *damageStory) damage() {
 		s.do("target unlock %s", name)
 	case kind == 6:
 		s.do("target quota web 5")
+	case kind == 7:
+		s.note("a reassignment leaves %s only one replica on the standby", name)
+		s.standby.KeepOneReplica(name)
 	default:
 		s.note("the standby loses the last record of %s", name)
 		p.Lose(max(p.Bounds().End-1, p.Bounds().Start))
@@ -110,6 +113,7 @@ func (s *damageStory) lacks() map[string]time.Duration {
 	for _, name := range damagedTopics {
 		live, copied := s.kafka.Topic(name), s.standby.Topic(name)
 		note(live.Partitions != copied.Partitions, seldomMax, "the partitions of ", name)
+		note(copied.Exists && copied.Replicas < live.Replicas, seldomMax, "the replicas of ", name)
 		note(live.Configs["retention.ms"] != copied.Configs["retention.ms"], seldomMax, "the retention of ", name)
 		note(!maps.Equal(s.kafka.Committed("reader-"+name), s.standby.Committed("reader-"+name)), oftenMax, "the offsets of reader-", name)
 		note(!allows(s.standby, []string{"web", "READ", name}), seldomMax, "the access to ", name)
@@ -142,7 +146,7 @@ func (s *damageStory) look() (status api.LinkStatus, isWhole bool) {
 	return status, status.State == api.Protected && len(lacks) == 0
 }
 
-// awaitWhole gives hawser time to heal the standby. The operator only confirms a repair, if the status advises one.
+// awaitWhole gives hawser time to heal the standby. The operator only confirms a repair or adds replicas, if the status advises that.
 func (s *damageStory) awaitWhole() {
 	for end := time.Now().Add(2 * seldomMax); ; {
 		status, isWhole := s.look()
@@ -153,6 +157,18 @@ func (s *damageStory) awaitWhole() {
 			s.t.Fatalf("the standby still lacks %v:\n%s\n%v", slices.Sorted(maps.Keys(s.lackedSince)), status.Summary, status.Causes)
 		case strings.HasPrefix(status.NextCommand, "hawser link repair"):
 			s.try("%s", confirmed(status.NextCommand))
+		case strings.Contains(fmt.Sprint(status.Causes), "FEWER_REPLICAS"):
+			s.reassign()
+		}
+	}
+}
+
+// reassign gives a second replica to each topic for which the check prints a reassignment.
+func (s *damageStory) reassign() {
+	shown, _ := s.try("hawser link check prod")
+	for _, name := range damagedTopics {
+		if strings.Contains(shown, `{"topic":"`+name+`","partition":0,`) {
+			s.do("target add-replica %s", name)
 		}
 	}
 }
