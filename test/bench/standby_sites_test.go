@@ -43,6 +43,13 @@ type sites struct {
 
 // startSites returns when the link is protected. Each partition outside of the first topic has a record.
 func startSites(t *testing.T, partitions int, settings ...string) *sites {
+	s := startUnlinkedSites(t, partitions, settings...)
+	s.createLink(t)
+	s.awaitStandby(t)
+	return s
+}
+
+func startUnlinkedSites(t *testing.T, partitions int, settings ...string) *sites {
 	at := guarded
 	at.logins = true
 	at.more += "log.index.size.max.bytes=100000\nbroker.session.timeout.ms=120000\n"
@@ -54,10 +61,12 @@ func startSites(t *testing.T, partitions int, settings ...string) *sites {
 	}
 	s.widen(t, partitions)
 	s.hawser = startIn(t, t.TempDir(), hawserBinary(t), append(settings, profilesOn)...)
+	return s
+}
+
+func (s *sites) createLink(t *testing.T) {
 	s.hawser.mustSay(t, fmt.Sprintf("link create prod --protect --yes --source-bootstrap-server %s --target-bootstrap-server %s "+
 		"--config link.backlog.max.bytes.per.second=-1", s.a.bootstrap, s.b.bootstrap), "Created")
-	s.awaitStandby(t)
-	return s
 }
 
 func (s *sites) restartHawser(t *testing.T) {
