@@ -85,7 +85,7 @@ func (p *pieceRun) catchUp(s *sieve) (err error) {
 		return err
 	}
 	s.blind = s.blind || p.live.Start > s.scanned
-	rest := p.live.committed(s.scanned, p.live.High)
+	rest, start := p.live.committed(s.scanned, p.live.High), p.live.Start
 	err = rest.Batches(func(b batch.Batch) (_ bool, err error) {
 		follows := b.BaseOffset() == s.restated || p.released && !s.newer // a release can end a copy anywhere
 		switch {
@@ -102,6 +102,7 @@ func (p *pieceRun) catchUp(s *sieve) (err error) {
 		s.scanned = b.NextOffset()
 		return true, cmp.Or(err, p.inTime())
 	})
+	s.blind = s.blind || p.live.Start > start // newer records were purged before they were read
 	if err != nil {
 		return err
 	}

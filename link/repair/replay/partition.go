@@ -71,6 +71,9 @@ func (p *partitionRun) openLive() (err error) {
 	default:
 		p.live, err = p.local(p.job.topic.ID)
 	}
+	if err == nil {
+		p.live.isLive = true
+	}
 	return err
 }
 

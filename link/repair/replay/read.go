@@ -25,6 +25,21 @@ type reader struct {
 	late func() bool
 	// undone has the transactions from Stable on that were not committed; see settle.
 	undone []undone
+	// isLive says that the log start may move while it is read, as Kafka Streams and retention make it do. Start then follows it.
+	isLive bool
+}
+
+// wasPurged reports whether a read of a live log has failed only because its start has passed an offset.
+func (r *reader) wasPurged(at kafka.Offset, err error) bool {
+	if !r.isLive || kafka.CodeOf(err) != kafka.OffsetOutOfRange {
+		return false
+	}
+	now, err := r.log.Bounds()
+	if err != nil || now.Start <= at {
+		return false
+	}
+	r.Start = now.Start
+	return true
 }
 
 type undone struct {
@@ -55,7 +70,10 @@ func (r *reader) scan(from, to kafka.Offset, found func(batch.Batch) bool) (kafk
 	at := max(from, r.Start)
 	for to = min(to, r.High); at < to; {
 		read, _, err := r.Fetch(at, kafka.ReadUncommitted)
-		if err != nil {
+		if r.wasPurged(at, err) {
+			at = min(r.Start, to)
+			continue
+		} else if err != nil {
 			return at, err
 		}
 		before := at
@@ -109,28 +127,36 @@ func (r *reader) settle() error {
 // committed is a range as a consumer with read_committed sees it. It may reach beyond Stable only after settle.
 func (r *reader) committed(from, to kafka.Offset) compare.Range {
 	return compare.Range{From: from, To: to, Read: func(at kafka.Offset) (compare.Page, error) {
-		switch {
-		case at < r.Start:
+		page, err := r.readCommitted(at)
+		if r.wasPurged(at, err) {
 			return compare.Page{Next: r.Start}, nil
-		case at < r.Stable:
-			read, aborted, err := r.Fetch(at, kafka.ReadCommitted)
-			if err != nil {
-				return compare.Page{}, err
-			}
-			return compare.Committed(read, aborted, at)
 		}
-		read, _, err := r.Fetch(at, kafka.ReadUncommitted)
+		return page, err
+	}}
+}
+
+func (r *reader) readCommitted(at kafka.Offset) (compare.Page, error) {
+	switch {
+	case at < r.Start:
+		return compare.Page{Next: r.Start}, nil
+	case at < r.Stable:
+		read, aborted, err := r.Fetch(at, kafka.ReadCommitted)
 		if err != nil {
 			return compare.Page{}, err
 		}
-		var aborted []kafka.Aborted
-		for _, u := range r.undone {
-			if u.marker >= at {
-				aborted = append(aborted, u.Aborted)
-			}
-		}
 		return compare.Committed(read, aborted, at)
-	}}
+	}
+	read, _, err := r.Fetch(at, kafka.ReadUncommitted)
+	if err != nil {
+		return compare.Page{}, err
+	}
+	var aborted []kafka.Aborted
+	for _, u := range r.undone {
+		if u.marker >= at {
+			aborted = append(aborted, u.Aborted)
+		}
+	}
+	return compare.Committed(read, aborted, at)
 }
 
 // twin finds the records that the topic of this cluster has at the same offsets as an origin. Offsets must rise from one call to the next.

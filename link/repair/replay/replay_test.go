@@ -222,3 +222,40 @@ func TestARescuedLogIsReplayedWhole(t *testing.T) {
 		}
 	}
 }
+
+// purging has its first offset purged just before each of two reads.
+type purging struct {
+	log
+	start, purges *kafka.Offset
+}
+
+func (l purging) Bounds() (pushplan.Bounds, error) {
+	b, err := l.log.Bounds()
+	b.Start = *l.start
+	return b, err
+}
+
+func (l purging) Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error) {
+	if *l.purges > 0 {
+		*l.purges--
+		*l.start++
+	}
+	if from < *l.start {
+		return nil, nil, kafka.OffsetOutOfRange
+	}
+	return l.log.Fetch(from, isolation)
+}
+
+func TestOnlyALiveLogIsReadOnWhileItIsPurged(t *testing.T) {
+	w := &world{}
+	for _, value := range []string{"a", "b", "c", "d"} {
+		w.add(1, value)
+	}
+	for isLive, want := range map[bool]string{true: "c d", false: ""} {
+		r, _ := open(purging{remoteLog{onePartition{w: w}}, new(kafka.Offset), new(kafka.Offset(2))}, never)
+		r.isLive = isLive
+		if got, err := valuesIn(r); got != want || (err == nil) != isLive {
+			t.Errorf("live: %v. Got %q, %v", isLive, got, err)
+		}
+	}
+}
