@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -179,17 +180,47 @@ func (ls *Links) TryConfigs(ctx context.Context, name string, changes []AlterCon
 	defer src.Close()
 	ctx, cancel := context.WithTimeout(ctx, create.ReachMax)
 	defer cancel()
+	role := "source"
+	if stored.MoveOver(img, rec.ID) != nil {
+		role = "target"
+	}
 	answer, err := src.Probe(ctx)
 	switch {
 	case err != nil:
-		return failure.OfSource("reach the source cluster with these configs", err)
+		return failure.OfSource("reach the "+role+" cluster with these configs", err)
 	case answer.ClusterID == ls.env.Metadata.Image().Cluster.ID:
 		return failure.OfSource("change the link", connection.SelfLink(answer.ClusterID))
 	case rec.RemoteClusterID != "" && answer.ClusterID != rec.RemoteClusterID:
 		return failure.OfSource("change the link", connection.WrongCluster(rec.RemoteClusterID, answer.ClusterID))
 	}
-	_, err = create.CheckBrokers(ctx, src, answer, create.SideOf(after))
-	return err
+	if _, err := create.CheckBrokers(ctx, src, answer, create.SideOf(after)); err != nil {
+		return err
+	}
+	if stored.IsPair(img.Links[rec.ID]) || stored.IsPair(stored.MoveOver(img, rec.ID)) {
+		return ls.keepsFence(ctx, rec, src)
+	}
+	return nil
+}
+
+// keepsFence refuses a new login for a Kafka of a pair that may not change ACLs, if the present login may. A switch needs that right on both Kafkas.
+func (ls *Links) keepsFence(ctx context.Context, present *meta.Link, next Source) error {
+	mayAlter := func(cluster Source) (may, isKnown bool) {
+		denied, err := cluster.Denied(ctx)
+		return err == nil && !slices.Contains(denied, string(source.Alter)), err == nil
+	}
+	if may, isKnown := mayAlter(next); may || !isKnown || settings.Admin(present) != nil {
+		return nil
+	}
+	before, _, err := ls.dial(present)
+	if err != nil {
+		return nil //nolint:nilerr // the update may be what repairs these configs
+	}
+	defer before.Close()
+	if may, _ := mayAlter(before); !may {
+		return nil
+	}
+	return failure.OfRequest("The link was not changed, because the new login may not change the ACLs of %s, so no switch could fence or lock that "+
+		"Kafka. Give that user the rights of the present one first, including ALTER on the cluster.", settings.SourceOf(present).Label())
 }
 
 // checkFiles refuses configs that name a file which links may not use. It runs before the checks that open files.
