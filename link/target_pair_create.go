@@ -80,6 +80,10 @@ func (ls *Links) succeed(ctx context.Context, img *meta.Image, made *newLink) (s
 				"it has not finished. That Kafka is still the live one.", live), Hint: "Open it, and then repeat this command:\n  " + release}
 			return refusal
 		}
+		if len(earlier.Left) > 0 {
+			refusal = leftAreLive(earlier.Left, live)
+			return refusal
+		}
 		if len(earlier.Locked) > 0 {
 			made.Warnings = append(made.Warnings, fmt.Sprintf("The last switch has left these topics locked on %s: %s. To open them, run '%s'.", live,
 				some(earlier.Locked), release))
@@ -284,4 +288,11 @@ func (r *runner) checkedStandby(img *meta.Image) *readiness.Standby {
 	pushing := r.targetRunner(img)
 	return &readiness.Standby{IsSwitching: stored.StepOf(img, r.id).Open(), IsSwapped: link.Swapped, OwnUsers: settings.PairUsers(link, target),
 		AsAdmin: r.whole.AsAdmin, HasAgent: pushing != nil && pushing.remote.HasAgent(), OwnTopics: r.ownTopics}
+}
+
+// leftAreLive keeps a new hawser from locking topics that a switch has left on the old Kafka, because no Kafka would accept their writes then.
+func leftAreLive(left []string, live string) error {
+	return &Error{Kind: BadRequest, Text: fmt.Sprintf("The link was not created, because the last switch to %s has left out these topics, and "+
+		"applications may still use them on the other Kafka: %s.", live, some(left)),
+		Hint: "Leave them out of the link until the other Kafka is live again. For example, add:\n  --auto-mirror '*,!" + strings.Join(left, ",!") + "'"}
 }

@@ -36,7 +36,7 @@ func pairOf(img *meta.Image, target kafka.TopicID, set settings.Push) *access.Pa
 			return aclplan.ACLFacts{Source: list, Match: set.ACLs.Match, OfTopics: set.ACLs.OfTopics()}.Selected()
 		}}
 	owners := stored.OwnersOf(img, link.ID)
-	p.Groups, p.HasLiveTopics = owners.Groups, len(stored.LeftOnStandby(link)) > 0
+	p.Groups, p.Left = owners.Groups, stored.LeftOnStandby(link)
 	p.Banned, p.LostUsers = stored.SortUsers(owners.Users, p.Standby, stored.MassDeletion(img, link.ID))
 	p.BannedOnLive, _ = stored.SortUsers(owners.Users, p.Live, nil)
 	for _, one := range owners.ACLs {

@@ -61,8 +61,8 @@ type Pair struct {
 	Groups []string
 	Adds   bool
 	InUndo map[aclplan.ACL]bool
-	// HasLiveTopics says that a switch has left topics on the standby. Their consumers run there, so it gets no barriers.
-	HasLiveTopics bool
+	// Left has the topics that a switch has left on the standby. Their consumers run there, so it gets no barriers.
+	Left []string
 	// Banned and LostUsers are the results of stored.SortUsers for the standby. BannedOnLive has the users that it had deleted while it was live.
 	Banned, LostUsers, BannedOnLive []string
 }
@@ -180,6 +180,7 @@ func (c Copies) Owners() (owners map[aclplan.ACL]Owner, isComplete bool) {
 		owners = c.d.ownersAfterSwitch()
 	} else {
 		owners = c.d.ownersOnStandby()
+		c.d.Pair.keepOwnersOfLeft(owners)
 	}
 	c.d.withAdditions(owners)
 	isComplete = len(owners) <= OwnersMax
@@ -194,6 +195,20 @@ func (c Copies) Owners() (owners map[aclplan.ACL]Owner, isComplete bool) {
 		}
 	}
 	return owners, isComplete
+}
+
+// keepOwnersOfLeft is for the topics that are still live on the standby. Their entries keep the owners from before the switch, so that the other
+// Kafka follows each change once the link has those topics again.
+func (p *Pair) keepOwnersOfLeft(owners map[aclplan.ACL]Owner) {
+	isOfLeft := func(a aclplan.ACL, _ Owner) bool {
+		return a.ResourceType == Topic && !a.IsPattern() && slices.Contains(p.Left, a.Resource)
+	}
+	maps.DeleteFunc(owners, isOfLeft)
+	for a, o := range p.Owners {
+		if isOfLeft(a, o) {
+			owners[a] = o
+		}
+	}
 }
 
 func (d *decision) ownerOfCopy(a aclplan.ACL) Owner {

@@ -99,7 +99,7 @@ func (d *decision) isOwnUser(principal string) bool {
 // barriers keeps the users of the live Kafka out of the groups whose offsets the standby gets. They can still describe those groups, because an
 // ALLOW to read includes that. Hawser must commit there, so a DENY for everybody is impossible.
 func (d *decision) barriers(standby index) (list []aclplan.ACL) {
-	if !d.Pair.standsBy() || !d.Pair.Adds || d.Pair.HasLiveTopics || len(d.Locked) == 0 {
+	if !d.Pair.standsBy() || !d.Pair.Adds || len(d.Pair.Left) > 0 || len(d.Locked) == 0 {
 		return nil
 	}
 	live := indexOf(d.onLive.list())

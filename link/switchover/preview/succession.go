@@ -38,6 +38,8 @@ type Predecessor struct {
 	// Fence is the undo of a fence on the live Kafka, or "". Locked has the topics that a switch has not opened there.
 	Fence  string
 	Locked []string
+	// Left has those of them that the link selects, and that applications may still use on the standby.
+	Left   []string
 	Owners *meta.Owners
 
 	newest            undo.Undo
@@ -98,11 +100,30 @@ func (m Move) Predecessor(ctx context.Context) (*Predecessor, error) {
 			p.Locked = append(p.Locked, slices.Sorted(maps.Keys(u.Topics))...)
 		}
 	}
-	live := m.From
+	live, standby := m.From, m.To
 	if p.TargetIsLive {
-		live = m.To
+		live, standby = standby, live
+	}
+	if p.Left, err = m.leftOn(ctx, standby, p); err != nil {
+		return nil, err
 	}
 	return p, p.forgetOpened(ctx, live)
+}
+
+// leftOn returns Predecessor.Left. A switch with --leave fences the other topics of the standby, and none of these.
+func (m Move) leftOn(ctx context.Context, standby Side, p *Predecessor) ([]string, error) {
+	left := slices.DeleteFunc(slices.Clone(p.Locked), func(name string) bool {
+		isFenced := slices.ContainsFunc(p.onStandby, func(u undo.Undo) bool {
+			_, has := u.Topics[name]
+			return has
+		})
+		return isFenced || !m.mirrorsAutomatically(source.Topic{Name: name})
+	})
+	if len(left) == 0 || standby.IsSilent {
+		return nil, nil
+	}
+	found, err := standby.Client.Describe(ctx, left)
+	return slices.DeleteFunc(left, func(name string) bool { return !found[name].Exists }), err
 }
 
 func (s Side) undos(ctx context.Context) ([]undo.Undo, error) {

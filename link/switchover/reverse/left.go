@@ -41,7 +41,9 @@ func (r *Runner) OpenLeft(ctx context.Context, holds func(*meta.Image) error) er
 		}
 		next := *img.Links[r.id]
 		next.Pair = reversal.WithLeftOpened(*next.Pair)
-		return []meta.Change{meta.PutLink(&next)}, nil
+		owners := stored.OwnersOf(img, r.id)
+		owners.StandbyWasLive = len(owners.ACLs) > 0
+		return append(stored.PutOwners(img, r.id, owners), meta.PutLink(&next)), nil
 	})
 	if err == nil && r.broker.Audit != nil {
 		r.broker.Audit(event.AuditEntry{Verb: "left-topics-opened", Link: r.name})

@@ -21,7 +21,10 @@ const lookEvery = 2 * time.Second
 // AwaitOldKafka makes that comparison as soon as both Kafkas answer. It returns at once if the link needs none.
 func (r *Runner) AwaitOldKafka(ctx context.Context) {
 	told := ""
-	for stored.OwnersOf(r.broker.Metadata.Image(), r.id).StandbyWasLive {
+	mayNeedOne := func(img *meta.Image) bool { // OpenLeft asks for one too
+		return stored.OwnersOf(img, r.id).StandbyWasLive || len(stored.LeftOnStandby(img.Links[r.id])) > 0
+	}
+	for mayNeedOne(r.broker.Metadata.Image()) {
 		if err := r.compareStandby(ctx); err != nil && ctx.Err() == nil && told != err.Error() {
 			told = err.Error()
 			r.broker.Logger.Info("cannot look yet for access that was revoked while the standby was live", "link", r.name, "error", err)
