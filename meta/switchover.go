@@ -116,6 +116,8 @@ type Pair struct {
 	Switched bool  `json:"switched,omitempty"`
 	// Overtook says that the source became live while the undo of the other Kafka still called that one live. No push has stored Count then.
 	Overtook bool `json:"overtook,omitempty"`
+	// FalseAlarm says that nobody has used the other Kafka in that time, so only its revocations reach the source. It needs Level.
+	FalseAlarm bool `json:"false_alarm,omitempty"`
 	// EndedMs is when this cluster found that it must leave the standby alone, in Unix ms, or 0. Released says that 'hawser link release' is why.
 	EndedMs  int64 `json:"ended_ms,omitempty"`
 	Released bool  `json:"released,omitempty"`

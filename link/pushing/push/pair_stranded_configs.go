@@ -20,7 +20,7 @@ import (
 // findStrandedConfigs is for copies that are about to get their pushes. found has them as the standby describes them.
 func (r *Runner) findStrandedConfigs(ctx context.Context, standby source.Target, list []earlierCopy, found map[string]pushplan.Target) error {
 	pair := r.pairLink()
-	if pair == nil || !pair.Pair.Overtook {
+	if pair == nil || !pair.Pair.Overtook || pair.Pair.FalseAlarm {
 		return nil
 	}
 	changed, onLive := map[string]map[string]meta.StrandedConfig{}, topicChanges{}

@@ -101,7 +101,7 @@ func (d *deciding) planPairUndo() {
 	}
 	d.risk(api.RiskDeleteTopic, replaced)
 	d.Report.Topics = len(d.Topics)
-	d.Replacement = &Replacement{Urgent: true, WasLive: true, Overlaps: overlaps}
+	d.Replacement = &Replacement{Urgent: true, WasLive: true, FalseAlarm: true, Overlaps: overlaps}
 }
 
 // gapOverlap returns the overlap of a topic in which hawser has used offsets of the standby beyond the common records, or nil.

@@ -22,6 +22,8 @@ type Replacement struct {
 	Urgent bool
 	// WasLive says that applications have used the Kafka that becomes the standby, and that hawser has not followed it.
 	WasLive bool
+	// FalseAlarm says that only administrators can have used it.
+	FalseAlarm bool
 	// Undone says why the switch is given up, if no command has asked for that.
 	Undone *Note
 	// Left has the topics that stay live on the Kafka that becomes the standby.

@@ -32,7 +32,7 @@ func (l *Loop) replace(ctx context.Context, s switching.State, how switching.Rep
 		return l.runner.Reversal.OpenLeft(ctx, holds)
 	}
 	err := l.runner.Reversal.Replace(ctx, reverse.Replacement{Turns: how.Turns, Urgent: how.Urgent, Last: lastRecord(s, how, p, cmd), Holds: holds,
-		WasLive: how.WasLive, Left: how.Left, Overlaps: how.Overlaps, Rebuilt: how.Rebuilt})
+		WasLive: how.WasLive, FalseAlarm: how.FalseAlarm, Left: how.Left, Overlaps: how.Overlaps, Rebuilt: how.Rebuilt})
 	if err != nil {
 		return fmt.Errorf("store the new direction of the link: %w", err)
 	}

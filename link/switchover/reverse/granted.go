@@ -15,7 +15,7 @@ import (
 func (c *returned) repeatGrants(ctx context.Context) error {
 	img := c.broker.Metadata.Image() // it has each lock that was on the standby when that was read
 	link, target := img.Links[c.id], stored.TargetOf(img, c.id)
-	if link == nil || link.Pair == nil || target == nil {
+	if link == nil || link.Pair == nil || link.Pair.FalseAlarm || target == nil {
 		return nil
 	}
 	set, err := settings.Read(link.Name, settings.All(link))
@@ -29,6 +29,11 @@ func (c *returned) repeatGrants(ctx context.Context) error {
 		_, isMirrored := c.oldIDs[topic]
 		return isMirrored || set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(topic) && !slices.Contains(link.Pair.OwnTopics, topic)
 	}, stored.Locks(img, target.ID))
+	for _, r := range img.RemovedACLs { // somebody has repeated the grant on the live Kafka, and revoked it again
+		if r.ACL.Link == c.id {
+			granted = aclplan.WithoutACLs(granted, []aclplan.ACL{stored.PlanACL(&r.ACL)})
+		}
+	}
 	if len(granted) == 0 {
 		return nil
 	}

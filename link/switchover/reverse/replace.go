@@ -29,11 +29,11 @@ type Replacement struct {
 	Urgent bool
 	// Last is the switchover with which the new link begins. It has the report of the last switch.
 	Last meta.Switchover
-	// WasLive, Left, Overlaps and Rebuilt are as in switching.Replacement.
-	WasLive  bool
-	Left     []string
-	Overlaps map[string]*meta.Overlap
-	Rebuilt  string
+	// WasLive, FalseAlarm, Left, Overlaps and Rebuilt are as in switching.Replacement.
+	WasLive, FalseAlarm bool
+	Left                []string
+	Overlaps            map[string]*meta.Overlap
+	Rebuilt             string
 	// Holds returns an error if the records have changed since the decision.
 	Holds func(*meta.Image) error
 
@@ -129,7 +129,8 @@ func (r *Runner) replacing(img *meta.Image, how Replacement, ids newIDs, stop re
 	link.Pair = nextPair(old.Pair, how, ids, r.links.NewUndo())
 	link.Pair.Copies = reversal.Copies(img, old, how.Turns, stop)
 	stored.AddOverlaps(link.Pair.Copies, how.Overlaps)
-	if how.WasLive && !how.Turns {
+	link.Pair.FalseAlarm = how.WasLive && how.FalseAlarm
+	if how.WasLive && !how.Turns && !how.FalseAlarm {
 		reversal.NoteSetOnLive(img, old, link.Pair.Copies)
 	}
 	reversal.PassUnselected(img, old, link.Pair, how.Turns, how.Left)
