@@ -130,7 +130,7 @@ func (c *Cluster) DeleteACLs(ctx context.Context, list []aclplan.ACL) error {
 			if err != nil {
 				return err
 			}
-			rq.Filters = append(rq.Filters, filterOf(one, &one.ResourceName))
+			rq.Filters = append(rq.Filters, filterOf(one))
 		}
 		resp, err := change[*kmsg.DeleteACLsResponse](ctx, c, rq)
 		if err != nil {
@@ -140,9 +140,9 @@ func (c *Cluster) DeleteACLs(ctx context.Context, list []aclplan.ACL) error {
 	})
 }
 
-// filterOf returns a filter for the entries with a name, or with any name for nil.
-func filterOf(a kmsg.CreateACLsRequestCreation, name *string) kmsg.DeleteACLsRequestFilter {
-	return kmsg.DeleteACLsRequestFilter{ResourceType: a.ResourceType, ResourceName: name, ResourcePatternType: a.ResourcePatternType,
+// filterOf returns a filter that matches exactly one entry.
+func filterOf(a kmsg.CreateACLsRequestCreation) kmsg.DeleteACLsRequestFilter {
+	return kmsg.DeleteACLsRequestFilter{ResourceType: a.ResourceType, ResourceName: &a.ResourceName, ResourcePatternType: a.ResourcePatternType,
 		Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, PermissionType: a.PermissionType}
 }
 
