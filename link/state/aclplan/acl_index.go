@@ -31,7 +31,12 @@ func (x ACLIndex) Of(topic string) []ACL {
 
 // WithoutACLs returns a copy of a list without some entries.
 func WithoutACLs(list, some []ACL) []ACL {
-	return slices.DeleteFunc(slices.Clone(list), func(a ACL) bool { return slices.Contains(some, a) })
+	const few = 32 // a set costs more than so many comparisons for each entry
+	if min(len(list), len(some)) <= few {
+		return slices.DeleteFunc(slices.Clone(list), func(a ACL) bool { return slices.Contains(some, a) })
+	}
+	goes := ACLSet(some, true)
+	return slices.DeleteFunc(slices.Clone(list), func(a ACL) bool { return goes[a] })
 }
 
 // ACLSet maps each entry of a list to a value.

@@ -55,6 +55,12 @@ func lockFor(operation string, existing []ACL, topic, principal string) (lock []
 		return []ACL{entry}, ""
 	}
 	entry.Operation, entry.Permission = operation, aclDeny
+	has := map[ACL]bool{}
+	for _, a := range existing {
+		if a.Resource == topic {
+			has[a] = true
+		}
+	}
 	for _, a := range existing {
 		if !a.lets(operation, topic) || a.Principal == principal {
 			continue
@@ -63,7 +69,8 @@ func lockFor(operation string, existing []ACL, topic, principal string) (lock []
 			return nil, "an ACL lets everybody " + strings.ToLower(operation) + " (" + a.String() + ")"
 		}
 		entry.Principal = a.Principal
-		if !slices.Contains(existing, entry) && !slices.Contains(lock, entry) {
+		if !has[entry] {
+			has[entry] = true
 			lock = append(lock, entry)
 		}
 	}

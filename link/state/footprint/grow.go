@@ -103,8 +103,8 @@ func GrowLock(p *meta.Push, around TopicACLs) Lock {
 	if staysOpen := around.Open && !around.Listed(p) && len(coming) == 0; staysOpen && admitsReaders(p) {
 		more = append(more, aclplan.ReadAll(p.Target.Name))
 	}
-	removed := stage != pushplan.Locking && slices.ContainsFunc(own, func(a aclplan.ACL) bool {
-		return !slices.Contains(existing, a) && isNeeded(p, a) && (!a.IsReadLock() || stage == pushplan.Copying)
+	removed := stage != pushplan.Locking && slices.ContainsFunc(aclplan.WithoutACLs(own, existing), func(a aclplan.ACL) bool {
+		return isNeeded(p, a) && (!a.IsReadLock() || stage == pushplan.Copying)
 	})
 	return Lock{More: aclplan.WithoutACLs(beyond(p, patterns, more), own), Removed: removed}
 }
@@ -113,9 +113,15 @@ func GrowLock(p *meta.Push, around TopicACLs) Lock {
 func Awaiting(p *meta.Push, coming []aclplan.ACL) (denies []aclplan.ACL) {
 	locked := stored.LockedOf(p)
 	locked.Unread = hidesFillers(p)
+	has := map[aclplan.ACL]bool{}
 	for _, a := range coming {
 		more, _ := locked.Denies(a) // the others are not copied
-		denies = append(denies, aclplan.WithoutACLs(more, denies)...)
+		for _, deny := range more {
+			if !has[deny] {
+				has[deny] = true
+				denies = append(denies, deny)
+			}
+		}
 	}
 	return denies
 }
@@ -137,8 +143,13 @@ func beyond(p *meta.Push, patterns, lock []aclplan.ACL) []aclplan.ACL {
 // With returns a copy of a stored list with the entries that it lacks.
 func With(list []meta.ACL, more ...aclplan.ACL) []meta.ACL {
 	list = slices.Clone(list)
+	has := make(map[meta.ACL]bool, len(list)+len(more))
+	for _, entry := range list {
+		has[entry] = true
+	}
 	for _, a := range more {
-		if entry := *stored.MetaACL(a, kafka.TopicID{}); !slices.Contains(list, entry) {
+		if entry := *stored.MetaACL(a, kafka.TopicID{}); !has[entry] {
+			has[entry] = true
 			list = append(list, entry)
 		}
 	}
