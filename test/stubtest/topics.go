@@ -167,8 +167,12 @@ func (c *connection) metadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataResp
 	if req.Topics == nil {
 		names = slices.DeleteFunc(sorted(c.topics), func(name string) bool { return c.may("DESCRIBE", "TOPIC", name) != kafka.None })
 	}
+	asked := map[string]bool{} // Kafka describes a topic once, however often a request names it
 	for _, t := range req.Topics {
-		names = append(names, c.nameOf(orEmpty(t.Topic), t.TopicID))
+		if name := c.nameOf(orEmpty(t.Topic), t.TopicID); !asked[name] {
+			asked[name] = true
+			names = append(names, name)
+		}
 	}
 	for _, name := range names {
 		t, denied := c.topics[name], c.may("DESCRIBE", "TOPIC", name)
