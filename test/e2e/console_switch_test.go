@@ -247,8 +247,10 @@ func TestConsole_ShowsStatesThatPassQuickly(t *testing.T) {
 	sends("cancel  []  false")
 
 	person.clicks("Settings")
-	person.sees("AutoCreateMirror")
-	person.seesNot("Delete the existing topic") // it is live
+	eventually.Within(t, time.Minute, "the settings no longer advise deleting a live topic", func() (bool, string) { // they are read when opened
+		text, _ := person.page.Text()
+		return strings.Contains(text, "AutoCreateMirror") && !strings.Contains(text, "Delete the existing topic"), text
+	})
 	person.clicks("Settings")
 
 	person.clicks("Select all that match")
