@@ -81,8 +81,8 @@ func (m *Meta) commitInMemory(w *write) (revision int64, _ error) {
 // Image is Meta.Image.
 func (s *Memory) Image() *Image { return s.m.Image() }
 
-// RequireUpgraded is Meta.RequireUpgraded.
-func (s *Memory) RequireUpgraded(ctx context.Context) error { return s.m.RequireUpgraded(ctx) }
+// RequireUpgraded always succeeds, because no other broker shares this store.
+func (*Memory) RequireUpgraded(context.Context) error { return nil }
 
 // Watch is Meta.Watch.
 func (s *Memory) Watch(ctx context.Context, fn func(old, new *Image)) { s.m.Watch(ctx, fn) }

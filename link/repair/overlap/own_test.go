@@ -40,20 +40,20 @@ func TestSearchFindsTheOwnRecordsOfTheStandby(t *testing.T) {
 		rescued             []meta.OffsetRange
 		want                ownRecords
 	}{
-		{name: "equal logs", standby: ">a >b", live: "a b c", want: ownRecords{2, 2, 0}},
-		{name: "only the markers of a gap", standby: ">a . . .", live: "a b c", want: ownRecords{4, 4, 0}},
-		{name: "another producer", standby: ">a x y", live: "a b", want: ownRecords{1, 1, 2}},
-		{name: "nothing in common", standby: "x y", live: "a b", want: ownRecords{0, 0, 2}},
-		{name: "the same record at another offset", standby: ">a x b", live: "a b c", want: ownRecords{1, 1, 2}},
-		{name: "compaction before the last common record", standby: "a b c x", live: ". . c d", want: ownRecords{3, 3, 1}},
-		{name: "a repair has decided about some", standby: "a x y z", live: "a b c d", repaired: 3, want: ownRecords{1, 3, 1}},
+		{name: "equal logs", standby: ">a >b", live: "a b c", want: ownRecords{2, 2, 0, 2}},
+		{name: "only the markers of a gap", standby: ">a . . .", live: "a b c", want: ownRecords{4, 4, 0, 1}},
+		{name: "another producer", standby: ">a x y", live: "a b", want: ownRecords{1, 1, 2, 1}},
+		{name: "nothing in common", standby: "x y", live: "a b", want: ownRecords{0, 0, 2, 0}},
+		{name: "the same record at another offset", standby: ">a x b", live: "a b c", want: ownRecords{1, 1, 2, 1}},
+		{name: "compaction before the last common record", standby: "a b c x", live: ". . c d", want: ownRecords{3, 3, 1, 3}},
+		{name: "a repair has decided about some", standby: "a x y z", live: "a b c d", repaired: 3, want: ownRecords{1, 3, 1, 1}},
 		{name: "a lost log end that hawser has saved", standby: ">a >b >c", live: "a x", rescued: []meta.OffsetRange{{From: 1, To: 5}},
-			want: ownRecords{3, 3, 0}},
-		{name: "one that it has not saved", standby: ">a >b >c", live: "a x", want: ownRecords{1, 1, 2}},
+			want: ownRecords{3, 3, 0, 1}},
+		{name: "one that it has not saved", standby: ">a >b >c", live: "a x", want: ownRecords{1, 1, 2, 1}},
 		{name: "another producer within a saved log end", standby: ">a >b y", live: "a x", rescued: []meta.OffsetRange{{From: 1, To: 5}},
-			want: ownRecords{2, 2, 1}},
-		{name: "copies that the live Kafka has deleted", standby: ">a >b x", live: "_ _ _ d", want: ownRecords{2, 2, 1}},
-		{name: "more than one piece", standby: "a " + strings.Repeat("x ", 700), live: "a " + strings.Repeat("b ", 300), want: ownRecords{1, 1, 700}},
+			want: ownRecords{2, 2, 1, 1}},
+		{name: "copies that the live Kafka has deleted", standby: ">a >b x", live: "_ _ _ d", want: ownRecords{2, 2, 1, 0}},
+		{name: "more than one piece", standby: "a " + strings.Repeat("x ", 700), live: "a " + strings.Repeat("b ", 300), want: ownRecords{1, 1, 700, 1}},
 	} {
 		var reads int
 		s := search{standby: logOf(t, c.standby, &reads), live: logOf(t, c.live, &reads), repaired: c.repaired, rescued: c.rescued}
