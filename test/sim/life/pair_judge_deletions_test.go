@@ -314,7 +314,7 @@ func (j *pairJudge) unsaved(d deletion, isGivenUp func(placedRecord) bool) strin
 	elsewhere := countsOf(j.otherThan(d.of).Cluster, d.topic)
 	var saved map[string]bool
 	for r := range d.records {
-		if elsewhere[r.text] > 0 || isGivenUp(r) {
+		if elsewhere[r.text] > 0 || isGivenUp(r) || wasCompacted(r, d.records, placedIn(j.otherThan(d.of), d.topic)) {
 			continue
 		}
 		if saved == nil {
@@ -325,4 +325,18 @@ func (j *pairJudge) unsaved(d deletion, isGivenUp func(placedRecord) bool) strin
 		}
 	}
 	return ""
+}
+
+// wasCompacted reports whether the other Kafka has had a value of the table too, and has removed it for a later value of its key. Up to a record
+// that both Kafkas have at one offset, their tables have been equal.
+func wasCompacted(r placedRecord, deleted, other map[placedRecord]bool) bool {
+	key, _, _ := strings.Cut(r.text, "=")
+	var hasLaterValue, wasCommon bool
+	for later := range other {
+		if later.tp == r.tp && later.offset > r.offset {
+			hasLaterValue = hasLaterValue || strings.HasPrefix(later.text, key+"=")
+			wasCommon = wasCommon || deleted[later]
+		}
+	}
+	return r.tp.Topic == stock && hasLaterValue && wasCommon
 }
