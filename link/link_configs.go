@@ -213,7 +213,7 @@ func (ls *Links) keepsFence(ctx context.Context, present *meta.Link, next Source
 	}
 	before, _, err := ls.dial(present)
 	if err != nil {
-		return nil //nolint:nilerr // the update may be what repairs these configs
+		return nil // the update may be what repairs these configs
 	}
 	defer before.Close()
 	if may, _ := mayAlter(before); !may {
