@@ -15,7 +15,8 @@ import (
 func (c *returned) repeatGrants(ctx context.Context) error {
 	img := c.broker.Metadata.Image() // it has each lock that was on the standby when that was read
 	link, target := img.Links[c.id], stored.TargetOf(img, c.id)
-	if link == nil || link.Pair == nil || link.Pair.FalseAlarm || target == nil {
+	isPair := link != nil && link.Pair != nil && target != nil
+	if !isPair || link.Pair.FalseAlarm {
 		return nil
 	}
 	set, err := settings.Read(link.Name, settings.All(link))
@@ -27,7 +28,8 @@ func (c *returned) repeatGrants(ctx context.Context) error {
 	}
 	granted := c.Granted(func(topic string) bool {
 		_, isMirrored := c.oldIDs[topic]
-		return isMirrored || set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(topic) && !slices.Contains(link.Pair.OwnTopics, topic)
+		isSelected := set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(topic)
+		return isMirrored || isSelected && !slices.Contains(link.Pair.OwnTopics, topic)
 	}, stored.Locks(img, target.ID))
 	for _, r := range img.RemovedACLs { // somebody has repeated the grant on the live Kafka, and revoked it again
 		if r.ACL.Link == c.id {
