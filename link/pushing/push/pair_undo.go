@@ -159,7 +159,8 @@ func (r *standby) storePairUndo(ctx context.Context, at time.Time) {
 	var grants func() (map[string]any, error)
 	if r.granter.last != nil { // otherwise, those from before a restart stay
 		grants = func() (map[string]any, error) {
-			return undo.WithOwners(undo.AccessRecords(r.granter.atRelease(img), nil), stored.OwnersOf(img, r.link.Settings().Push.Move)), nil
+			changes := r.granter.atRelease(img)
+			return undo.WithOwners(undo.AccessRecords(changes, nil), r.granter.ownersAfter(img, changes)), nil
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, pairUndoMax)
@@ -196,6 +197,22 @@ func (r *Runner) AwaitUndo(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// ownersAfter adds the entries that a release cuts from patterns. A new hawser would otherwise copy them back as entries of their own, and they
+// would outlast the revocation of their pattern.
+func (g *granter) ownersAfter(img *meta.Image, release []aclplan.ACLChange) meta.Owners {
+	owners, pair := stored.OwnersOf(img, g.link.Settings().Push.Move), g.decided.Pair
+	owners.ACLs = slices.Clip(owners.ACLs)
+	onLive := aclplan.ACLSet(g.decided.Source, true)
+	for _, c := range release {
+		isCut := pair != nil && !c.Remove && !c.ACL.Denies() && !onLive[c.ACL]
+		if isCut && pair.Owners[c.ACL].Kind == "" {
+			owners.ACLs = append(owners.ACLs, meta.OwnedACL{Owned: meta.Owned{Kind: string(access.Made), Kafka: pair.Standby},
+				ACL: stored.MetaACLs([]aclplan.ACL{c.ACL})[0]})
+		}
+	}
+	return owners
 }
 
 // atRelease returns the ACLs of applications that the standby gets only when its topics open, such as an ALLOW to write to one of them. Hawser's

@@ -114,14 +114,21 @@ func (f Facts) LastKnown() []aclplan.ACL {
 }
 
 // Claims returns the entries of the standby that the link must count as its copies, although it has not created them: those that an earlier link
-// has made, and the shared ones that the live Kafka has revoked.
+// has made, and the shared ones that the live Kafka has revoked. A shared DENY that equals an entry of a lock must outlast that lock too.
 func (f Facts) Claims() []aclplan.ACL {
 	live, copied := setOf(f.Source), setOf(f.Copied)
-	return slices.DeleteFunc(f.lasting().list(), func(a aclplan.ACL) bool {
+	claims := slices.DeleteFunc(f.lasting().list(), func(a aclplan.ACL) bool {
 		o := f.Pair.Owners[a]
 		isRevoked := o.Kind == Both && !live[a] && (f.Ignores == nil || !f.Ignores(a)) && !plant.On("revocation-stays-on-standby")
 		return copied[a] || !isRevoked && !f.Pair.isMadeOnStandby(a)
 	})
+	for _, a := range f.Seen {
+		isSharedDeny := a.Denies() && live[a] && f.Pair.Owners[a].Kind == Both
+		if isSharedDeny && f.Locks[a] && !copied[a] {
+			claims = append(claims, a)
+		}
+	}
+	return claims
 }
 
 // offered returns those of the live Kafka's entries that the standby may get, and the ALLOWs that it must do without. Those would give a user more
