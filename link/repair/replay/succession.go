@@ -225,7 +225,7 @@ func (r *repairRun) isReplaced(topic string) bool {
 // have used its offsets. The next link then saves the old Kafka's records, as in any overlap.
 func (r *repairRun) findLate(ctx context.Context) error {
 	for _, m := range stored.Mirrors(r.img, r.link.ID) { // an earlier request has begun these
-		if m.Topic.CreatedMs > r.img.Switchovers[r.link.ID].StepMs && !hasArrived(r.img, m.Rec) && m.State != mirror.Failed {
+		if stored.IsLate(r.img, r.link.ID, m.Topic.Name) && !hasArrived(r.img, m.Rec) && m.State != mirror.Failed {
 			r.next.late = append(r.next.late, m.Topic.Name)
 		}
 	}

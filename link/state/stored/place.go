@@ -4,6 +4,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/apps"
 	"github.com/hawserio/hawser/link/state/mirror"
+	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/rest/api"
 )
@@ -64,6 +65,13 @@ func PlaceOf(img *meta.Image, link kafka.TopicID, topic string) Place {
 		return Place{Nowhere, Nowhere}
 	}
 	return Place{Source, Destination(img.Links[link])}
+}
+
+// IsLate reports whether a pair has begun to mirror a topic only after its failover. A repair does so with those that hawser had not seen when
+// the old Kafka died.
+func IsLate(img *meta.Image, link kafka.TopicID, topic string) bool {
+	t := img.TopicByName(topic)
+	return t != nil && IsPair(img.Links[link]) && StepOf(img, link) == pushplan.StepHere && t.CreatedMs > img.Switchovers[link].StepMs
 }
 
 // Destination returns the cluster on which a promotion or a failover opens the topics of a link. link can be nil.

@@ -25,6 +25,9 @@ func (j *judging) places() *Places {
 	img, link := j.link.Image, j.link.Link.ID
 	all := &Places{Count: map[stored.Place]int{}}
 	for _, t := range j.wholeWay().Topics {
+		if t.Place.Live == stored.Source && stored.IsLate(img, link, t.Name) { // no producer belongs there any more
+			continue
+		}
 		all.Count[t.Place]++
 		fence := img.Fences[meta.FenceID(link, t.Name)]
 		isFenced := fence != nil && aclplan.FenceState(fence.State) == aclplan.Fenced
