@@ -31,6 +31,9 @@ func (s *pairStory) watchSteps() {
 	s.watch(func() {
 		s.onStored = append(s.onStored, func(_, after *meta.Image) {
 			if now := stepOf(after); now != last {
+				if strings.Contains(now, "PROMOTING") && !strings.Contains(last, "PROMOTING") {
+					s.noteStarts()
+				}
 				last = now
 				s.steps++
 				s.interrupt()

@@ -143,6 +143,9 @@ func (s *pairStory) revokeGrant() {
 func (s *pairStory) toggle(grant string) {
 	list := acls("ALLOW", strings.Fields(grant))
 	if slices.Contains(s.shared, list[0]) {
+		if !slices.Contains(s.active.ACLs(), list[0]) { // it has only the parts of a pattern, so revoking that would do nothing
+			return
+		}
 		s.note("an administrator of %s revokes %v", s.active.name, list)
 		s.active.Revoke(list...)
 		s.shared = aclplan.WithoutACLs(s.shared, list)
@@ -150,6 +153,7 @@ func (s *pairStory) toggle(grant string) {
 		return
 	}
 	delete(s.revoked, grant)
+	s.grantedAt[grant] = time.Now()
 	s.note("an administrator of %s grants %v", s.active.name, list)
 	s.shared = append(s.shared, list...)
 	s.widenAccess(list)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/test/permits"
@@ -14,6 +15,7 @@ type pairAccess struct {
 	// shared has the ACLs that both Kafkas are to have. granted also has those that were revoked since the Kafkas were last equal.
 	shared, granted []aclplan.ACL
 	revoked         map[string]revocation // by its key in grants
+	grantedAt       map[string]time.Time  // the same
 	// mayBothOpen lasts from an emergency until the old Kafka is fenced. sawBoth is a topic that has been open on both without that excuse.
 	// See world.watch.
 	mayBothOpen bool
@@ -55,6 +57,7 @@ func (j *pairJudge) beginAccess() {
 		k.own = slices.DeleteFunc(k.ACLs(), func(a aclplan.ACL) bool { return a.Principal != "User:"+k.user })
 	}
 	j.shared, j.revoked = aclplan.WithoutACLs(j.active.ACLs(), j.active.own), map[string]revocation{}
+	j.grantedAt = map[string]time.Time{}
 	j.widenAccess(j.shared)
 }
 

@@ -65,6 +65,8 @@ type pairDeletions struct {
 	holds []*hold
 	// shortened has the topics whose retention an administrator has made too short for any record.
 	shortened map[string]bool
+	// startsAtStop has the log starts of the live Kafka when a planned switch stopped mirroring. Its retention goes on afterwards. See world.watch.
+	startsAtStop map[kafka.TopicPartition]kafka.Offset
 	// deletions are not judged yet. isOutdated says that the running hawser is not in charge. See world.watch.
 	deletions  []deletion
 	isOutdated bool
@@ -147,7 +149,7 @@ func (j *pairJudge) endHolds(isPlanned bool) {
 // judgeRepeated wants the Kafka that a switch has opened to have the log start and the retention of the other one. An emergency may instead name
 // the topic, and it cannot know a purge of the last seconds before the live Kafka has died.
 func (j *pairJudge) judgeRepeated(h *hold, isPlanned bool) {
-	undone := j.undoneOf(h)
+	undone := j.undoneOf(h, isPlanned)
 	isUnseen := j.isReleased || j.wasNoStandby || j.active.isSilent() && j.active.silentSince.Sub(h.since) < noticeMax
 	if undone != "" && (isPlanned || !isUnseen && !j.namesUndone(h.topic)) {
 		j.fail("a switch has %s", undone)
@@ -155,7 +157,7 @@ func (j *pairJudge) judgeRepeated(h *hold, isPlanned bool) {
 }
 
 // undoneOf says what the standby has of a topic although an administrator has taken it away, or returns "".
-func (j *pairJudge) undoneOf(h *hold) string {
+func (j *pairJudge) undoneOf(h *hold, isPlanned bool) string {
 	old, opened := j.active.Topic(h.topic), j.standby.Topic(h.topic)
 	if !old.Exists || opened.ID != h.id {
 		return ""
@@ -164,11 +166,28 @@ func (j *pairJudge) undoneOf(h *hold) string {
 		return fmt.Sprintf("changed the retention of %s from %s to %s", h.topic, a, b)
 	}
 	for r := range placedIn(j.standby, h.topic) {
-		if h.before[r] && r.offset < j.active.Partition(r.tp).Bounds().Start {
+		start := j.active.Partition(r.tp).Bounds().Start
+		j.watch(func() {
+			if atStop, isKnown := j.startsAtStop[r.tp]; isKnown && isPlanned && j.shortened[h.topic] {
+				start = atStop
+			}
+		})
+		if h.before[r] && r.offset < start {
 			return fmt.Sprintf("brought back %s at offset %d of %s, which was purged", r.text, r.offset, r.tp)
 		}
 	}
 	return ""
+}
+
+// noteStarts fills in startsAtStop. The caller holds watching.
+func (j *pairJudge) noteStarts() {
+	j.startsAtStop = map[kafka.TopicPartition]kafka.Offset{}
+	for _, name := range j.active.Topics() {
+		for p := range j.active.Topic(name).Partitions {
+			tp := kafka.TopicPartition{Topic: name, Partition: p}
+			j.startsAtStop[tp] = j.active.Partition(tp).Bounds().Start
+		}
+	}
 }
 
 // namesUndone reports whether the plan says that a topic opens with purged records or older configs. If the purge has come after the plan, or

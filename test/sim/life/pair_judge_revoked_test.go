@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hawserio/hawser/test/permits"
 )
@@ -20,13 +21,19 @@ var grants = map[string]string{"web READ TOPIC credits": "credits", "web WRITE T
 type revocation struct {
 	permits.Question
 	isOutOn map[*pairKafka]bool
+	// The grant can still be on its way to the standby of that moment until arrivesBy. Its first arrival there is no return.
+	standby   *pairKafka
+	arrivesBy time.Time
 }
+
+// arrivalMax is how long hawser may take from reading a grant to creating it on the standby.
+const arrivalMax = 5 * time.Second
 
 // noteRevoked is called after an administrator has revoked one of the grants.
 func (j *pairJudge) noteRevoked(grant string) {
 	words := strings.Fields(grant)
 	q := permits.Question{User: words[0], Operation: words[1], Resource: permits.Resource{Kind: words[2], Name: grants[grant]}}
-	j.revoked[grant] = revocation{q, map[*pairKafka]bool{}}
+	j.revoked[grant] = revocation{q, map[*pairKafka]bool{}, j.standby, j.grantedAt[grant].Add(arrivalMax)}
 	j.judgeRevoked()
 }
 
@@ -40,7 +47,7 @@ func (j *pairJudge) judgeRevoked() {
 			if isAllowed && r.isOutOn[k] {
 				j.fail("%s allows %v again, which was revoked", k.name, r.Question)
 			}
-			r.isOutOn[k] = !isAllowed
+			r.isOutOn[k] = !isAllowed && (k != r.standby || time.Now().After(r.arrivesBy))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package life
 
 import (
+	"slices"
 	"time"
 )
 
@@ -43,7 +44,8 @@ func (s *pairStory) disaster() {
 		s.accidents(pick(s.world, 2, 6))
 	}
 	s.do("pass %dms", s.random.IntN(1000))
-	if s.events["chores"] && s.chance(3) {
+	hasNoBrokers := slices.ContainsFunc(s.lasting, func(a *accident) bool { return a.kind == s.active.name+" is silent" })
+	if s.events["chores"] && s.chance(3) && !hasNoBrokers {
 		s.createNotes() // hawser will not know of it
 	}
 	s.kill(s.active)
