@@ -127,6 +127,13 @@ func (p *Producer) End(commit bool) error {
 	return failure(code)
 }
 
+// Resume finds the coordinator of the producer's last transaction on a Kafka, as a job must that starts from a checkpoint and commits again.
+func (p *Producer) Resume(on *Cluster) error {
+	defer on.lock()()
+	t, known := on.transactions[p.transactionalID]
+	return failure(when(!known || t.ProducerID != int64(p.id), kafka.InvalidProducerIDMapping))
+}
+
 // owns reports whether the coordinator knows this instance of the producer, with or without an open transaction.
 func (p *Producer) owns(open bool) bool {
 	t, known := p.c.transactions[p.transactionalID]
