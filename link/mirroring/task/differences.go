@@ -125,9 +125,7 @@ func (c *comparison) addPositions(group string, there []offsetplan.Commit) {
 // syncedMirrors returns the topics on which the positions that no client has committed are copies of the source's.
 func (c *comparison) syncedMirrors() []stored.Mirror {
 	img := c.broker.Metadata.Image()
-	rec := img.Switchovers[c.id]
-	damaged := rec != nil && rec.Terms != nil && rec.Terms.Damaged && stored.StepOf(img, c.id).Open()
-	if damaged || !c.link.Settings().Offsets.Wanted() {
+	if stored.LeavesDamage(img, c.id) || !c.link.Settings().Offsets.Wanted() {
 		return nil
 	}
 	// A topic that was a source can have positions of that time. Nothing tells them from those that the sync has written.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/remote/errcode"
@@ -16,6 +17,9 @@ import (
 // After a switch, the old Kafka of a pair follows the new one. So an ACL that was revoked just before the switch would come back on both Kafkas,
 // unless hawser has read that revocation. A planned switch therefore waits for one more sync of ACLs and quotas (rule B9).
 
+// urgentSyncMax is how long a failover from a damaged source waits for its last ACLs.
+const urgentSyncMax = 2 * time.Second
+
 // lastingRefusals do not end by waiting. The task reports them, and they delay no switch.
 var lastingRefusals = []kafka.ErrorCode{kafka.ClusterAuthorizationFailed, kafka.SecurityDisabled, kafka.UnsupportedVersion, kafka.PolicyViolation}
 
@@ -24,7 +28,13 @@ var errRemovalWaits = errcode.New(mirror.LagNotZero, "the source has removed som
 // checkAccessOfPair makes those syncs during a planned switch, and returns what the switch must wait for.
 func (t *Tasks) checkAccessOfPair(ctx context.Context) []mirror.Problem {
 	img := t.broker.Metadata.Image()
-	if !stored.IsPair(img.Links[t.id]) || stored.StepOf(img, t.id) != pushplan.StepFencing || t.inEmergency() {
+	if !stored.IsPair(img.Links[t.id]) || stored.StepOf(img, t.id) != pushplan.StepFencing {
+		return nil
+	}
+	if t.inEmergency() {
+		ctx, cancel := context.WithTimeout(ctx, urgentSyncMax)
+		defer cancel()
+		_ = t.SyncACLs(ctx) // an emergency opens anyway, and its repair makes up for this
 		return nil
 	}
 	// The guard also holds removals back after a loss on the source. The standby is then meant to keep those entries.

@@ -105,12 +105,7 @@ func (t *Tasks) migrates() bool {
 }
 
 // inEmergency reports whether a failover from a damaged source runs, which waits for no broker.
-func (t *Tasks) inEmergency() bool {
-	img := t.broker.Metadata.Image()
-	s := img.Switchovers[t.id]
-	fromDamage := s != nil && s.Terms != nil && s.Terms.Damaged
-	return fromDamage && stored.StepOf(img, t.id).Open()
-}
+func (t *Tasks) inEmergency() bool { return stored.LeavesDamage(t.broker.Metadata.Image(), t.id) }
 
 // checkACLs syncs ACLs before a promotion, after which those of its topic are no longer synced (rule G7). It returns the disagreements of the
 // brokers, by mirror topic. A sync that fails delays no promotion: the task reports it.

@@ -48,7 +48,10 @@ func (g *Guard) MayRevoke(ctx context.Context, lacking []aclplan.ACL) (bool, err
 
 func (g *Guard) mayFollow(ctx context.Context, lacking []aclplan.ACL, isDamaged func(*meta.Image, kafka.TopicID) bool) (bool, error) {
 	protects := g.protecting(g.Broker.Metadata.Image()) != nil
-	sure := !protects || g.HasCompared(ctx) // first, because a fetcher stores a loss before it goes on
+	// The fetchers cannot compare all partitions of a damaged source, and after the failover, no sync would take the access away.
+	onlyCloses := len(lacking) > 0 && !slices.ContainsFunc(lacking, aclplan.ACL.Denies)
+	isLastChance := onlyCloses && stored.LeavesDamage(g.Broker.Metadata.Image(), g.ID)
+	sure := !protects || isLastChance || g.HasCompared(ctx) // first, because a fetcher stores a loss before it goes on
 	if err := g.Look(ctx); err != nil {
 		return false, fmt.Errorf("read which topics the source still has: %w", err)
 	}

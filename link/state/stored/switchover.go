@@ -18,6 +18,12 @@ func StepOf(img *meta.Image, link kafka.TopicID) pushplan.Step {
 	return ""
 }
 
+// LeavesDamage reports whether a failover runs from a source that answers, but cannot give all its records.
+func LeavesDamage(img *meta.Image, link kafka.TopicID) bool {
+	s := img.Switchovers[link]
+	return s != nil && s.Terms != nil && s.Terms.Damaged && StepOf(img, link).Open()
+}
+
 // HasLeftSource reports whether a failover of the whole link has made this cluster the live one, and the link does not follow its source.
 func HasLeftSource(img *meta.Image, link kafka.TopicID) bool {
 	return StepOf(img, link).LeftSource() && !img.Switchovers[link].SyncResumed
