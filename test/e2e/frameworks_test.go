@@ -35,8 +35,8 @@ type frameworks struct {
 
 	sent          map[string][]string // values by topic
 	output        []*kgo.Record       // of Flink, as a reader gets it that follows hawser back to Kafka
-	checkpoint    map[string]int64    // by topic, how far the jobs had read on Kafka when it was lost
-	again         map[string][]string // by topic, the values that the plan of the repair names for such jobs
+	checkpoint    int64               // how far Spark had read clicks on Kafka when that was lost
+	again         []string            // the values that Spark then gets a second time
 	table         map[string]string
 	changes, file string // the log of the table
 }
@@ -103,11 +103,8 @@ func (f *frameworks) loseKafka() {
 	f.await("Flink has committed", func() bool { return len(visible(f.t, f.live, "out", 0)) == len(f.sent["in"]) })
 	f.await("Flink has committed its offsets", f.groupIsAtEnd)
 	f.stop("cancel")
-	f.checkpoint = map[string]int64{}
-	for _, topic := range []string{"in", "clicks"} {
-		records := visible(f.t, f.live, topic, 0)
-		f.checkpoint[topic] = records[len(records)-1].Offset + 1
-	}
+	clicks := visible(f.t, f.live, "clicks", 0)
+	f.checkpoint = clicks[len(clicks)-1].Offset + 1
 	f.send("in", "unread", 10)
 	f.send("clicks", "unread", 10)
 	f.k.KillAll()
@@ -150,15 +147,13 @@ func (f *frameworks) repairAndReturn() {
 	f.output = append(f.output, slices.DeleteFunc(visible(f.t, f.live, "out", 0), func(r *kgo.Record) bool { return r.Offset <= last })...)
 }
 
-// noteReadAlready lists the unmirrored records that the checkpoints cover. The jobs get them again if the operator delivers all.
+// noteReadAlready lists the unmirrored records that Spark's checkpoint covers. Spark has no group, so it gets them again if the operator delivers
+// all. The repair skips those that Flink's group has read.
 func (f *frameworks) noteReadAlready() {
-	f.again = map[string][]string{}
-	for topic, position := range f.checkpoint {
-		mirrored := valuesOf(visible(f.t, f.live, topic, 0))
-		f.again[topic] = valuesOf(slices.DeleteFunc(visible(f.t, f.k.Bootstrap(), topic, 0), func(r *kgo.Record) bool {
-			return slices.Contains(mirrored, string(r.Value)) || r.Offset >= position
-		}))
-	}
+	mirrored := valuesOf(visible(f.t, f.live, "clicks", 0))
+	f.again = valuesOf(slices.DeleteFunc(visible(f.t, f.k.Bootstrap(), "clicks", 0), func(r *kgo.Record) bool {
+		return slices.Contains(mirrored, string(r.Value)) || r.Offset >= f.checkpoint
+	}))
 }
 
 // start moves the applications to a cluster, before any producer.
@@ -236,14 +231,17 @@ func (f *frameworks) tally(sent, again, got []string) string {
 			f.t.Fatalf("the output has %+d copies of %s", n, value)
 		}
 	}
+	if len(again) == 0 {
+		return fmt.Sprintf("all %d records | none", len(sent))
+	}
 	return fmt.Sprintf("all %d records | the %d unmirrored ones that it had read on Kafka", len(sent), len(again))
 }
 
 func (f *frameworks) compare() {
 	const begins = "<!-- made by TestClients_FlinkSparkAndConnect -->\n"
 	table := "| Application | Final output | Twice, as the repair's plan says |\n|---|---|---|\n" +
-		"| Flink 1.20.2, source and exactly-once sink | " + f.tally(f.sent["in"], f.again["in"], valuesOf(f.output)) + " |\n" +
-		"| Spark 4.3.0, Structured Streaming | " + f.tally(slices.Concat(f.sent["clicks"], f.sent["quiet"]), f.again["clicks"], f.spark.said("value ")) + " |\n" +
+		"| Flink 1.20.2, source and exactly-once sink | " + f.tally(f.sent["in"], nil, valuesOf(f.output)) + " |\n" +
+		"| Spark 4.3.0, Structured Streaming | " + f.tally(slices.Concat(f.sent["clicks"], f.sent["quiet"]), f.again, f.spark.said("value ")) + " |\n" +
 		fmt.Sprintf("| Kafka Connect %s, source of keyed changes | all %d rows have their last value | none |\n", kafkaVersion(f.t), len(f.table))
 	page, err := os.ReadFile(clientsPage)
 	fatal(f.t, err)
