@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // repeatGrants gives the live Kafka the ALLOWs that the standby has got while it was live. It follows repeat, which has read both Kafkas.
@@ -16,7 +18,7 @@ func (c *returned) repeatGrants(ctx context.Context) error {
 	img := c.broker.Metadata.Image() // it has each lock that was on the standby when that was read
 	link, target := img.Links[c.id], stored.TargetOf(img, c.id)
 	isPair := link != nil && link.Pair != nil && target != nil
-	if !isPair || link.Pair.FalseAlarm {
+	if !isPair || link.Pair.FalseAlarm || c.mayHaveForgotten(link) {
 		return nil
 	}
 	set, err := settings.Read(link.Name, settings.All(link))
@@ -31,7 +33,9 @@ func (c *returned) repeatGrants(ctx context.Context) error {
 		isSelected := set.AutoCreate.Enabled && set.AutoCreate.Filters.Match(topic)
 		return isMirrored || isSelected && !slices.Contains(link.Pair.OwnTopics, topic)
 	}, stored.Locks(img, target.ID))
-	for _, r := range img.RemovedACLs { // somebody has repeated the grant on the live Kafka, and revoked it again
+	// Somebody may have repeated a grant on the live Kafka, and revoked it again. ACL sync has removed it here, or is about to.
+	granted = aclplan.WithoutACLs(granted, stored.SyncedACLs(img, c.id))
+	for _, r := range img.RemovedACLs {
 		if r.ACL.Link == c.id {
 			granted = aclplan.WithoutACLs(granted, []aclplan.ACL{stored.PlanACL(&r.ACL)})
 		}
@@ -49,4 +53,9 @@ func (c *returned) repeatGrants(ctx context.Context) error {
 	}
 	c.broker.AuditACLs("push-create-acls", c.name, granted)
 	return nil
+}
+
+// mayHaveForgotten reports whether the standby was away for longer than the link remembers the revocations of the live Kafka.
+func (c *returned) mayHaveForgotten(link *meta.Link) bool {
+	return c.broker.Now().Sub(time.UnixMilli(link.CreatedMs)) > settings.HoldOf(link).Time
 }
