@@ -72,7 +72,7 @@ func (t *Tasks) reviewACLs(ctx context.Context, facts aclplan.ACLFacts, changes 
 	}
 	// A source that has lost records may be in an older state, which lacks a newer DENY, or has an ALLOW that was revoked since.
 	mayOpen := may
-	if may && stored.HasLoss(t.broker.Metadata.Image(), t.id) {
+	if may && (stored.HasLoss(t.broker.Metadata.Image(), t.id) || slices.ContainsFunc(lacking, aclplan.ACL.Denies)) {
 		if mayOpen, err = t.guard.MayRemove(ctx); err != nil {
 			return nil, err
 		}

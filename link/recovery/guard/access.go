@@ -16,8 +16,12 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// unsureMax is how long a removal waits for the fetchers, which find out whether the source has returned with an older state.
-const unsureMax = time.Minute
+// unsureMax is how long a removal waits for the fetchers, which find out whether the source has returned with an older state. A revocation waits
+// less, because one partition without a leader must not keep a user in.
+const (
+	unsureMax           = time.Minute
+	revocationUnsureMax = 10 * time.Second
+)
 
 // accessState is what a guard remembers of ACL sync and quota sync.
 type accessState struct {
@@ -37,21 +41,23 @@ func (g *Guard) Orphans() (topics []string) {
 
 // MayRemove reports whether what the source lacks was removed there, and not lost (rule L3).
 func (g *Guard) MayRemove(ctx context.Context) (bool, error) {
-	return g.mayFollow(ctx, nil, stored.HasLoss)
+	return g.mayFollow(ctx, nil, unsureMax, stored.HasLoss)
 }
 
 // MayRevoke is MayRemove for the ALLOWs that the source lacks. A revoked user must lose access to the standby too, so a loss of records delays
 // nothing, and only a mass deletion does. Afterwards, Orphans is up to date.
 func (g *Guard) MayRevoke(ctx context.Context, lacking []aclplan.ACL) (bool, error) {
-	return g.mayFollow(ctx, lacking, func(img *meta.Image, link kafka.TopicID) bool { return stored.MassDeletion(img, link) != nil })
+	patience := revocationUnsureMax
+	if stored.LeavesDamage(g.Broker.Metadata.Image(), g.ID) { // after that failover, no sync would take the access away
+		patience = 0
+	}
+	return g.mayFollow(ctx, lacking, patience, func(img *meta.Image, link kafka.TopicID) bool { return stored.MassDeletion(img, link) != nil })
 }
 
-func (g *Guard) mayFollow(ctx context.Context, lacking []aclplan.ACL, isDamaged func(*meta.Image, kafka.TopicID) bool) (bool, error) {
+func (g *Guard) mayFollow(ctx context.Context, lacking []aclplan.ACL, patience time.Duration,
+	isDamaged func(*meta.Image, kafka.TopicID) bool) (bool, error) {
 	protects := g.protecting(g.Broker.Metadata.Image()) != nil
-	// The fetchers cannot compare all partitions of a damaged source, and after the failover, no sync would take the access away.
-	onlyCloses := len(lacking) > 0 && !slices.ContainsFunc(lacking, aclplan.ACL.Denies)
-	isLastChance := onlyCloses && stored.LeavesDamage(g.Broker.Metadata.Image(), g.ID)
-	sure := !protects || isLastChance || g.HasCompared(ctx) // first, because a fetcher stores a loss before it goes on
+	sure := !protects || g.hasCompared(ctx, patience) // first, because a fetcher stores a loss before it goes on
 	if err := g.Look(ctx); err != nil {
 		return false, fmt.Errorf("read which topics the source still has: %w", err)
 	}
@@ -74,7 +80,9 @@ func (g *Guard) mayFollow(ctx context.Context, lacking []aclplan.ACL, isDamaged 
 }
 
 // HasCompared reports whether the fetchers have compared their partitions with the source, or have had the time for that.
-func (g *Guard) HasCompared(ctx context.Context) bool {
+func (g *Guard) HasCompared(ctx context.Context) bool { return g.hasCompared(ctx, unsureMax) }
+
+func (g *Guard) hasCompared(ctx context.Context, patience time.Duration) bool {
 	mirrors := slices.DeleteFunc(g.mirrors(g.Broker.Metadata.Image()), func(m stored.Mirror) bool { return !m.State.Fetches() })
 	found, _ := comparedQuery.Ask(ctx, g, leaders.Of(mirrors...), leaders.None{}) // a partition without an answer is not compared
 	unsure := slices.ContainsFunc(mirrors, func(m stored.Mirror) bool { return !found.Every(m.Topic, func(is bool) bool { return is }) })
@@ -88,7 +96,7 @@ func (g *Guard) HasCompared(ctx context.Context) bool {
 	if unsure {
 		a.unsure = a.unsure.until(now)
 	}
-	return !unsure || now.Sub(a.unsure.first) >= unsureMax
+	return !unsure || now.Sub(a.unsure.first) >= patience
 }
 
 // NoteHeld tells which ACLs the last run of ACL sync has not removed, because MayRevoke was false.
