@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/access"
+	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/pushplan"
@@ -31,7 +34,7 @@ func (r *repairRun) createStranded(ctx context.Context) error {
 	}
 	for _, name := range names {
 		if t := found[name]; t.Exists && t.ID == r.link.Pair.Stranded[name] {
-			if err := r.createLike(ctx, name, t); err != nil {
+			if err := r.createLike(ctx, standby, name, t); err != nil {
 				return fmt.Errorf("create topic '%s' on the live Kafka: %w", name, err)
 			}
 		}
@@ -40,7 +43,7 @@ func (r *repairRun) createStranded(ctx context.Context) error {
 }
 
 // createLike gives the live Kafka an empty topic like one of the standby, unless it has one with that name.
-func (r *repairRun) createLike(ctx context.Context, name string, like pushplan.Target) error {
+func (r *repairRun) createLike(ctx context.Context, standby source.Target, name string, like pushplan.Target) error {
 	if err := r.cover("create", name, like.ID); err != nil {
 		return err
 	}
@@ -55,6 +58,9 @@ func (r *repairRun) createLike(ctx context.Context, name string, like pushplan.T
 	if err != nil {
 		return err
 	}
+	if err := r.copyDenies(ctx, standby, name); err != nil {
+		return err
+	}
 	r.line("Create", "topic %s on the live Kafka, with %s and its configs. The status then advises another repair for its records", name,
 		explain.Count(int(like.Partitions), "partition"))
 	r.out.Topics = append(r.out.Topics, name)
@@ -65,4 +71,31 @@ func (r *repairRun) createLike(ctx context.Context, name string, like pushplan.T
 		return nil
 	}
 	return leaders.Change(ctx, r.Broker, func() error { return source.CreateTopic(ctx, live, name, topic) })
+}
+
+// copyDenies keeps a pattern of the live Kafka from opening such a topic to users whom the standby refuses.
+func (r *repairRun) copyDenies(ctx context.Context, standby source.Target, topic string) error {
+	onStandby, err := standby.ACLs(ctx)
+	if code := kafka.CodeOf(err); code == kafka.SecurityDisabled || code == kafka.ClusterAuthorizationFailed { // the check reports that
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("list the ACLs of the standby: %w", err)
+	}
+	img := r.Broker.Metadata.Image() // it has each lock that was on the standby when that was read
+	spared := stored.Locks(img, stored.TargetOf(r.img, r.link.ID).ID)
+	for _, one := range stored.OwnersOf(img, r.link.ID).ACLs { // these follow the live Kafka, or hawser has added them
+		if kind := access.Kind(one.Kind); kind != access.Own && kind != access.Original {
+			spared[stored.PlanACL(&one.ACL)] = true
+		}
+	}
+	var denies []aclplan.ACL
+	for _, a := range onStandby {
+		if a.Denies() && a.AppliesTo(topic) && !spared[a] && !a.IsMark() {
+			denies = append(denies, a.Only(topic))
+		}
+	}
+	if err := r.coverACLs(denies); err != nil {
+		return err
+	}
+	return r.createACLs(ctx, denies)
 }
