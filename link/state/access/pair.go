@@ -187,7 +187,7 @@ func (c Copies) Owners() (owners map[aclplan.ACL]Owner, isComplete bool) {
 		owners = c.d.ownersAfterSwitch()
 	} else {
 		owners = c.d.ownersOnStandby()
-		c.d.Pair.keepOwnersOfLeft(owners)
+		c.d.keepOwnersOfLeft(owners)
 	}
 	c.d.withAdditions(owners)
 	isComplete = len(owners) <= OwnersMax
@@ -206,16 +206,38 @@ func (c Copies) Owners() (owners map[aclplan.ACL]Owner, isComplete bool) {
 
 // keepOwnersOfLeft is for the topics that are still live on the standby. Their entries keep the owners from before the switch, so that the other
 // Kafka follows each change once the link has those topics again.
-func (p *Pair) keepOwnersOfLeft(owners map[aclplan.ACL]Owner) {
+func (d *decision) keepOwnersOfLeft(owners map[aclplan.ACL]Owner) {
+	p := d.Pair
 	isOfLeft := func(a aclplan.ACL, _ Owner) bool {
 		return a.ResourceType == Topic && !a.IsPattern() && slices.Contains(p.Left, a.Resource)
 	}
 	maps.DeleteFunc(owners, isOfLeft)
 	for a, o := range p.Owners {
-		if isOfLeft(a, o) {
+		isRevoked := o.Kind == Original && !d.seen[a] // the other Kafka has never got it
+		if isOfLeft(a, o) && !isRevoked {
 			owners[a] = o
 		}
 	}
+}
+
+// Waiting returns the ALLOWs that a left topic gets when it opens on the live Kafka, such as those of its producers. onLive has the entries of
+// that Kafka. An ALLOW is left out if a DENY of the standby's own limits it.
+func (p *Pair) Waiting(topic string, onLive []aclplan.ACL) []aclplan.ACL {
+	has, waiting := setOf(onLive), entries{}
+	var denies []aclplan.ACL
+	for a, o := range p.Owners {
+		if o.Kafka == p.Standby && a.Denies() && !has.includes(a.Only(topic)) && a.AppliesTo(topic) {
+			denies = append(denies, a)
+		}
+	}
+	for a, o := range p.Owners {
+		part := a.Only(topic)
+		isLacking := o == Owner{Original, p.Standby} && !a.Denies() && a.AppliesTo(topic) && !has.includes(part)
+		if isLacking && !slices.ContainsFunc(denies, func(one aclplan.ACL) bool { return limitsAllow(one, part) }) {
+			waiting[part] = true
+		}
+	}
+	return waiting.list()
 }
 
 func (d *decision) ownerOfCopy(a aclplan.ACL) Owner {

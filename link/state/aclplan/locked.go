@@ -17,7 +17,7 @@ func (l Locked) Denies(allow ACL) (denies []ACL, possible bool) {
 			continue
 		}
 		// An entry for only this operation and topic is of no use before the topic opens.
-		if allow.Principal == everybody || allow == allow.only(l.Topic) && allow.Operation == operation {
+		if allow.Principal == everybody || allow == allow.Only(l.Topic) && allow.Operation == operation {
 			return nil, false
 		}
 		denies = append(denies, ACL{ResourceType: aclTopic, Resource: l.Topic, PatternType: aclLiteral, Principal: allow.Principal, Host: aclEvery,
@@ -26,8 +26,8 @@ func (l Locked) Denies(allow ACL) (denies []ACL, possible bool) {
 	return denies, true
 }
 
-// only returns the entry for one topic.
-func (a ACL) only(topic string) ACL {
+// Only returns the entry for one topic.
+func (a ACL) Only(topic string) ACL {
 	a.Resource, a.PatternType = topic, aclLiteral
 	return a
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/access"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/reversal"
@@ -32,7 +33,11 @@ func (r *Runner) OpenLeft(ctx context.Context, holds func(*meta.Image) error) er
 	if err != nil {
 		return err
 	}
-	if err := r.openCopies(ctx, live, img.Links[r.id].Pair.Left); err != nil {
+	err = r.grantWaiting(ctx, img, live)
+	if err == nil {
+		err = r.openCopies(ctx, live, img.Links[r.id].Pair.Left)
+	}
+	if err != nil {
 		return fmt.Errorf("open the topics that the last switch has left out: %w", err)
 	}
 	err = r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
@@ -51,16 +56,58 @@ func (r *Runner) OpenLeft(ctx context.Context, holds func(*meta.Image) error) er
 	return err
 }
 
+// grantWaiting creates the ALLOWs that a standby gets only when its topics open. It first stores which of them it cuts from patterns, because
+// the other Kafka must not get those back as entries of their own.
+func (r *Runner) grantWaiting(ctx context.Context, img *meta.Image, live source.Target) error {
+	link := img.Links[r.id]
+	onLive, err := live.ACLs(ctx)
+	if err != nil {
+		return unlessUnlisted(err)
+	}
+	onLive = aclplan.WithoutACLs(onLive, locksOf(link.Pair.Left))
+	pair := r.comparison(img, stored.TargetOf(img, r.id).RemoteClusterID).Pair
+	var waiting []aclplan.ACL
+	for _, topic := range slices.Sorted(maps.Keys(link.Pair.Left)) {
+		waiting = append(waiting, pair.Waiting(topic, onLive)...)
+	}
+	if len(waiting) == 0 {
+		return nil
+	}
+	err = r.broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
+		owners := stored.OwnersOf(img, r.id)
+		owners.ACLs = slices.Clip(owners.ACLs)
+		for _, a := range stored.MetaACLs(waiting) {
+			if !slices.ContainsFunc(owners.ACLs, func(one meta.OwnedACL) bool { return one.ACL == a }) {
+				owners.ACLs = append(owners.ACLs, meta.OwnedACL{Owned: meta.Owned{Kind: string(access.Made), Kafka: link.RemoteClusterID}, ACL: a})
+			}
+		}
+		return stored.PutOwners(img, r.id, owners), nil
+	})
+	if err == nil {
+		err = leaders.Change(ctx, r.broker, func() error { return live.CreateACLs(ctx, waiting) })
+	}
+	if err != nil {
+		return err
+	}
+	r.broker.AuditACLs("push-create-acls", r.name, waiting)
+	return awaitACLs(ctx, live, aclplan.ACLSet(waiting, true))
+}
+
+func locksOf(copies map[string]*meta.StandbyCopy) (locks []aclplan.ACL) {
+	for _, c := range copies {
+		locks = append(locks, stored.PlanACLs(c.Lock)...)
+	}
+	return locks
+}
+
 // openCopies gives the copies their lasting configs, and then removes their locks.
 func (r *Runner) openCopies(ctx context.Context, live source.Target, copies map[string]*meta.StandbyCopy) error {
 	found, err := live.Describe(ctx, slices.Sorted(maps.Keys(copies)))
 	if err != nil {
 		return err
 	}
-	var locks []aclplan.ACL
-	lasting := map[string]map[string]*string{}
+	locks, lasting := locksOf(copies), map[string]map[string]*string{}
 	for name, c := range copies {
-		locks = append(locks, stored.PlanACLs(c.Lock)...)
 		if len(c.Changed) > 0 && found[name].ID == c.Seam.TargetID {
 			lasting[name] = footprint.Configs{Changed: c.Changed, Temporary: c.Temporary}.Restored(found[name])
 		}
