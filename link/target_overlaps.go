@@ -112,7 +112,10 @@ func (t pairTopics) Mirror(ctx context.Context, link kafka.TopicID, topic string
 	if r == nil {
 		return errLinkStarts
 	}
-	return creatingLink{r}.CreateMirror(ctx, topic)
+	if err := (creatingLink{r}).CreateMirror(ctx, topic); err != nil {
+		return err
+	}
+	return r.tasks.SyncACLs(ctx) // now, because its DENYs must reach the live Kafka before its records
 }
 
 func (t pairTopics) Open(ctx context.Context, link kafka.TopicID, m stored.Mirror) error {
@@ -122,6 +125,9 @@ func (t pairTopics) Open(ctx context.Context, link kafka.TopicID, m stored.Mirro
 	}
 	if m.Rec.Shape == nil || !(guardedLink{r}).HasCaughtUp(ctx, m) || !stored.Running(stored.PushToStandby(t.ls.env.Metadata.Image(), m.Rec)) {
 		return nil
+	}
+	if err := r.tasks.SyncACLs(ctx); err != nil {
+		return err
 	}
 	outcomes, err := t.ls.Command(ctx, r.name, Command{Verb: Failover, Topics: []string{m.Topic.Name}, NoFence: true, Gap: new(int64)})
 	if err == nil && outcomes[0].Code != 0 && !outcomes[0].Already {

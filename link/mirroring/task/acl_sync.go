@@ -34,6 +34,8 @@ type ACLs struct {
 	Deleted func(*aclplan.ACLFacts)
 	// Review returns the changes to make instead of these; nil for the same.
 	Review func(context.Context, aclplan.ACLFacts, []aclplan.ACLChange) ([]aclplan.ACLChange, error)
+	// Remaining returns the topics to which the sync is limited; nil or an empty result for no limit.
+	Remaining func() aclplan.Remaining
 
 	listers aclplan.Listers // only runs use it, one at a time
 	brokers source.Turns
@@ -45,7 +47,7 @@ type aclReading struct {
 	all      []agreement.Answer[[]aclplan.ACL] // of each broker, if they were asked
 	isWhole  bool                              // all of them have answered
 	isStale  bool                              // none of them has repeated the first answer
-	isHeld   bool                              // Review has dropped the removals
+	isHeld   bool                              // Review has dropped removals
 	changes  []aclplan.ACLChange
 	problems []mirror.Problem
 }
@@ -133,11 +135,21 @@ func (a *ACLs) read(ctx context.Context, listers *aclplan.Listers, eachBroker bo
 	}
 	listers.Keep(listed)
 	if err == nil && a.Review != nil {
-		removes := aclplan.Removes(r.changes)
+		removals := aclplan.Removals(r.changes)
 		r.changes, err = a.Review(ctx, planned, r.changes)
-		r.isHeld = removes && !aclplan.Removes(r.changes)
+		a.limit(&r)
+		r.isHeld = aclplan.Removals(r.changes) < removals
 	}
 	return r, err
+}
+
+func (a *ACLs) limit(r *aclReading) {
+	if a.Remaining == nil {
+		return
+	}
+	if topics := a.Remaining(); !topics.IsEmpty() {
+		r.changes = topics.Limit(r.changes, r.facts.Copied)
+	}
 }
 
 // compare fills in the changes for a list of the source. It returns the facts that give them, without what has moved.
@@ -167,6 +179,7 @@ func (a *ACLs) compare(ctx context.Context, r *aclReading, list []aclplan.ACL) (
 	if len(facts.Orphans) > 0 {
 		r.changes, _ = aclplan.SyncACLs(facts)
 	}
+	a.limit(r)
 	return facts, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 // aclsFromHere reports which ACLs of the source come from this cluster: copies, fences and the lock of a failback.
@@ -41,6 +42,22 @@ func (t *Tasks) copiedFromHere(ctx context.Context) (map[kafka.TopicID]bool, err
 		keys[key] = true
 	}
 	return keys, nil
+}
+
+// remaining returns the topics that a pair still mirrors after its failover.
+func (t *Tasks) remaining(img *meta.Image) (topics aclplan.Remaining) {
+	if !stored.IsPair(img.Links[t.id]) || !stored.HasLeftSource(img, t.id) {
+		return topics
+	}
+	for _, m := range stored.Mirrors(img, t.id) {
+		switch {
+		case stored.LeftOut(img, m.Rec):
+			topics.Left = append(topics.Left, m.Topic.Name)
+		case m.State.Steady() && stored.IsLate(img, t.id, m.Topic.Name):
+			topics.Late = append(topics.Late, m.Topic.Name)
+		}
+	}
+	return topics
 }
 
 // PendingACLs returns what ACL sync would change if it ran now.

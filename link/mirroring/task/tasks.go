@@ -135,6 +135,7 @@ func New(broker *local.Broker, link Link, topics Topics, roles func() Roles, syn
 	}
 	t.acls = &ACLs{
 		Source: src, Here: here, Match: t.aclMatch, FromHere: t.aclsFromHere, Moved: t.Moved,
+		Remaining:   func() aclplan.Remaining { return t.remaining(t.broker.Metadata.Image()) },
 		OfTopics:    func() bool { return link.Settings().ACLs.OfTopics() },
 		TopicPrefix: func() string { return link.Settings().Prefix },
 		GroupPrefix: func() string { return link.Settings().Offsets.GroupPrefix },
@@ -276,8 +277,11 @@ func (t *Tasks) createConditions() Conditions {
 }
 
 func (t *Tasks) aclConditions() Conditions {
-	set := t.link.Settings().ACLs
-	return Conditions{Enabled: set.Enabled, Blocked: t.blockedOrFailedOver(), Period: set.Period,
+	set, blocked := t.link.Settings().ACLs, t.blockedOrFailedOver()
+	if !t.remaining(t.broker.Metadata.Image()).IsEmpty() {
+		blocked = t.blocked()
+	}
+	return Conditions{Enabled: set.Enabled, Blocked: blocked, Period: set.Period,
 		Missing: missing(len(set.Filters) == 0, settings.KeyACLSync, settings.KeyACLFilters)}
 }
 

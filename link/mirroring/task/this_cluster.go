@@ -76,7 +76,8 @@ func (l thisCluster) ChangeACLs(ctx context.Context, changes []aclplan.ACLChange
 		err := l.broker.Metadata.Update(ctx, func(img *meta.Image) (out []meta.Change, _ error) {
 			removed = nil
 			restoring := keeps && stored.StepOf(img, l.id) == pushplan.StepPromoting // a failover puts removed ACLs into effect
-			if img.Links[l.id] == nil || !outage.FollowsSource(img, l.id) || restoring {
+			follows := outage.FollowsSource(img, l.id) || !l.remaining(img).IsEmpty()
+			if img.Links[l.id] == nil || !follows || restoring {
 				return nil, nil
 			}
 			out, removed = l.changeCopies(img, chunk, keeps)

@@ -145,8 +145,16 @@ func sortChanges(changes []ACLChange) {
 }
 
 // Removes reports whether a change deletes an entry.
-func Removes(changes []ACLChange) bool {
-	return slices.ContainsFunc(changes, func(c ACLChange) bool { return c.Remove })
+func Removes(changes []ACLChange) bool { return Removals(changes) > 0 }
+
+// Removals counts the changes that delete an entry.
+func Removals(changes []ACLChange) (n int) {
+	for _, c := range changes {
+		if c.Remove {
+			n++
+		}
+	}
+	return n
 }
 
 // Held returns how many copied entries a link has after the changes. now is their current number.

@@ -38,7 +38,7 @@ func likeMoveLock(all []ACL, topic, principal string) (lock MoveLock) {
 		}
 	}
 	for _, a := range all {
-		if !a.Denies() || a != a.only(topic) || a.Host != aclEvery || a.Principal == everybody {
+		if !a.Denies() || a != a.Only(topic) || a.Host != aclEvery || a.Principal == everybody {
 			continue
 		}
 		if a.Operation == aclWrite {
