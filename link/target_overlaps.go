@@ -115,7 +115,7 @@ func (t pairTopics) Mirror(ctx context.Context, link kafka.TopicID, topic string
 	if err := (creatingLink{r}).CreateMirror(ctx, topic); err != nil {
 		return err
 	}
-	return r.tasks.SyncACLs(ctx) // now, because its DENYs must reach the live Kafka before its records
+	return r.tasks.SyncLateACLs(ctx) // now, because its DENYs must reach the live Kafka before its records
 }
 
 func (t pairTopics) Open(ctx context.Context, link kafka.TopicID, m stored.Mirror) error {
@@ -126,7 +126,7 @@ func (t pairTopics) Open(ctx context.Context, link kafka.TopicID, m stored.Mirro
 	if m.Rec.Shape == nil || !(guardedLink{r}).HasCaughtUp(ctx, m) || !stored.Running(stored.PushToStandby(t.ls.env.Metadata.Image(), m.Rec)) {
 		return nil
 	}
-	if err := r.tasks.SyncACLs(ctx); err != nil {
+	if err := r.tasks.SyncLateACLs(ctx); err != nil {
 		return err
 	}
 	outcomes, err := t.ls.Command(ctx, r.name, Command{Verb: Failover, Topics: []string{m.Topic.Name}, NoFence: true, Gap: new(int64)})

@@ -55,6 +55,8 @@ func (t *Tasks) remaining(img *meta.Image) (topics aclplan.Remaining) {
 			topics.Left = append(topics.Left, m.Topic.Name)
 		case m.State.Steady() && stored.IsLate(img, t.id, m.Topic.Name):
 			topics.Late = append(topics.Late, m.Topic.Name)
+		default:
+			topics.Switched = append(topics.Switched, m.Topic.Name)
 		}
 	}
 	return topics

@@ -67,6 +67,14 @@ func (t *Tasks) checkAccessOfPair(ctx context.Context) []mirror.Problem {
 	return append(ofACLs, ofQuotas...)
 }
 
+// SyncLateACLs is SyncACLs for a topic that a repair brings over. A source that lists no ACLs does not hold that up.
+func (t *Tasks) SyncLateACLs(ctx context.Context) error {
+	if err := t.SyncACLs(ctx); !slices.Contains(lastingRefusals, kafka.CodeOf(err)) {
+		return err
+	}
+	return nil
+}
+
 // copyAgreedACLs asks each broker, and fails while they disagree. It also reports whether the guard has held a removal back.
 func (t *Tasks) copyAgreedACLs(ctx context.Context) (isHeld bool, _ error) {
 	res, read := t.acls.runLast(ctx, true)

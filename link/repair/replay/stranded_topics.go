@@ -88,9 +88,13 @@ func (r *repairRun) copyDenies(ctx context.Context, standby source.Target, topic
 			spared[stored.PlanACL(&one.ACL)] = true
 		}
 	}
+	var switched []string
+	for _, m := range stored.Mirrors(r.img, r.link.ID) {
+		switched = append(switched, m.Topic.Name)
+	}
 	var denies []aclplan.ACL
 	for _, a := range onStandby {
-		if a.Denies() && a.AppliesTo(topic) && !spared[a] && !a.IsMark() {
+		if a.AppliesTo(topic) && a.DeniesNoneOf(switched) && !spared[a] && !a.IsMark() {
 			denies = append(denies, a.Only(topic))
 		}
 	}

@@ -211,7 +211,12 @@ func (d *decision) keepOwnersOfLeft(owners map[aclplan.ACL]Owner) {
 	isOfLeft := func(a aclplan.ACL, _ Owner) bool {
 		return a.ResourceType == Topic && !a.IsPattern() && slices.Contains(p.Left, a.Resource)
 	}
-	maps.DeleteFunc(owners, isOfLeft)
+	maps.DeleteFunc(owners, func(a aclplan.ACL, o Owner) bool { return isOfLeft(a, o) && o.Kind != Own })
+	for a, o := range owners {
+		if isOfLeft(a, o) { // it is new, and the standby is live for its topic
+			owners[a] = Owner{Original, p.Standby}
+		}
+	}
 	for a, o := range p.Owners {
 		isRevoked := o.Kind == Original && !d.seen[a] // the other Kafka has never got it
 		if isOfLeft(a, o) && !isRevoked {
@@ -220,24 +225,22 @@ func (d *decision) keepOwnersOfLeft(owners map[aclplan.ACL]Owner) {
 	}
 }
 
-// Waiting returns the ALLOWs that a left topic gets when it opens on the live Kafka, such as those of its producers. onLive has the entries of
-// that Kafka. An ALLOW is left out if a DENY of the standby's own limits it.
+// Waiting returns the entries that a left topic gets when it opens on the live Kafka: the ALLOWs of its producers, and what is new. onLive has the
+// entries of that Kafka. An ALLOW is left out if a DENY limits it that stays on the standby.
 func (p *Pair) Waiting(topic string, onLive []aclplan.ACL) []aclplan.ACL {
-	has, waiting := setOf(onLive), entries{}
-	var denies []aclplan.ACL
+	has, waiting, staying := setOf(onLive), entries{}, []aclplan.ACL{}
 	for a, o := range p.Owners {
-		if o.Kafka == p.Standby && a.Denies() && !has.includes(a.Only(topic)) && a.AppliesTo(topic) {
-			denies = append(denies, a)
-		}
-	}
-	for a, o := range p.Owners {
-		part := a.Only(topic)
-		isLacking := o == Owner{Original, p.Standby} && !a.Denies() && a.AppliesTo(topic) && !has.includes(part)
-		if isLacking && !slices.ContainsFunc(denies, func(one aclplan.ACL) bool { return limitsAllow(one, part) }) {
+		switch part := a.Only(topic); {
+		case o.Kafka != p.Standby, !a.AppliesTo(topic), has.includes(part):
+		case o.Kind == Original:
 			waiting[part] = true
+		default:
+			staying = append(staying, a)
 		}
 	}
-	return waiting.list()
+	return slices.DeleteFunc(waiting.list(), func(a aclplan.ACL) bool {
+		return slices.ContainsFunc(staying, func(one aclplan.ACL) bool { return limitsAllow(one, a) })
+	})
 }
 
 func (d *decision) ownerOfCopy(a aclplan.ACL) Owner {

@@ -7,27 +7,34 @@ import "slices"
 type Remaining struct {
 	// Left topics are still live on the source. Late ones were created just before it died, and a repair brings them over.
 	Left, Late []string
+	Switched   []string // the other topics of the link
 }
 
 // IsEmpty reports whether no topic remains.
 func (r Remaining) IsEmpty() bool { return len(r.Left)+len(r.Late) == 0 }
 
-// Limit returns those changes that concern these topics. copied has the entries that the link has already. A source that has died may be back
-// with old ACLs, or with a fence of its operator. So a late topic only gets entries, and those apply to no other topic.
+// Limit returns the changes for single topics among these. copied has the entries that the link has already. A source that has died may be back
+// with old ACLs, so a late topic only gets entries.
 func (r Remaining) Limit(changes []ACLChange, copied []ACL) (limited []ACLChange) {
 	has := ACLSet(copied, true)
 	for _, c := range changes {
-		if slices.ContainsFunc(r.Left, c.ACL.covers) {
+		a := c.ACL
+		if !a.IsPattern() && slices.ContainsFunc(r.Left, a.covers) {
 			limited = append(limited, c)
-			continue
 		}
-		mayAdd := !c.Remove && (c.ACL.Denies() || !c.ACL.IsPattern())
+		mayAdd := !c.Remove && (!a.IsPattern() || a.DeniesNoneOf(r.Switched))
 		for _, topic := range r.Late {
-			if part := c.ACL.Only(topic); mayAdd && c.ACL.covers(topic) && !has[part] {
+			if part := a.Only(topic); mayAdd && a.covers(topic) && !has[part] {
 				has[part] = true
 				limited = append(limited, ACLChange{ACL: part})
 			}
 		}
 	}
 	return limited
+}
+
+// DeniesNoneOf reports whether an entry is a DENY that spares the topics which have switched to the other Kafka. One that covers them may be an
+// operator's fence, which must stay where it is.
+func (a ACL) DeniesNoneOf(switched []string) bool {
+	return a.Denies() && !slices.ContainsFunc(switched, a.covers)
 }

@@ -56,7 +56,7 @@ func (r *Runner) OpenLeft(ctx context.Context, holds func(*meta.Image) error) er
 	return err
 }
 
-// grantWaiting creates the ALLOWs that a standby gets only when its topics open. It first stores which of them it cuts from patterns, because
+// grantWaiting creates the ACLs that the copies have lacked so far. It first stores which of them it cuts from patterns, because
 // the other Kafka must not get those back as entries of their own.
 func (r *Runner) grantWaiting(ctx context.Context, img *meta.Image, live source.Target) error {
 	link := img.Links[r.id]

@@ -40,11 +40,13 @@ func (l lockout) addTo(owners *meta.Owners, live string) {
 	}
 }
 
-// mayHaveMissed reports whether a replacement follows an emergency, and the old Kafka may have revocations that the live one lacks.
+// mayHaveMissed reports whether the old Kafka may have revocations that the live one lacks. That is so after an emergency, and if topics have
+// stayed live there, because ACL sync then follows no pattern.
 func (r *Runner) mayHaveMissed(img *meta.Image, how Replacement) bool {
 	s, isReversal := img.Switchovers[r.id], how.Turns && !how.Urgent && how.Rebuilt == ""
 	wasDamaged := stored.MassDeletion(img, r.id) != nil
-	return isReversal && s != nil && !s.Planned && !wasDamaged && stored.TargetOf(img, r.id) != nil && len(stored.OwnersOf(img, r.id).ACLs) > 0
+	hasGap := s != nil && (!s.Planned || s.Terms != nil && len(s.Terms.Leave) > 0)
+	return isReversal && hasGap && !wasDamaged && stored.TargetOf(img, r.id) != nil && len(stored.OwnersOf(img, r.id).ACLs) > 0
 }
 
 // returned is one comparison of both Kafkas.
@@ -57,6 +59,8 @@ type returned struct {
 	oldIDs map[string]kafka.TopicID
 	old    source.Client
 	live   source.Target
+	// left has the topics that a planned switch has left on the old Kafka, or is nil. Only their ALLOWs count then.
+	left []string
 	// deleted and denied have the ALLOWs that the live Kafka has lost by the comparison, and the DENYs that it has got for patterns.
 	deleted, denied []aclplan.ACL
 	access.Returned
@@ -72,6 +76,9 @@ func (r *Runner) repeatRevocations(ctx context.Context, how Replacement) (none l
 	}
 	c := r.comparison(img, stored.TargetOf(img, r.id).RemoteClusterID)
 	c.isSwitched, c.LastSeen = true, stored.SyncedACLs(img, r.id)
+	if s := img.Switchovers[r.id]; s.Planned {
+		c.left = s.Terms.Leave
+	}
 	for _, m := range stored.Mirrors(img, r.id) {
 		c.oldIDs[m.Rec.SourceTopic] = m.Rec.SourceTopicID
 	}
@@ -97,7 +104,8 @@ func (c *returned) repeat(ctx context.Context) (none lockout, err error) {
 	if err != nil {
 		return none, unlessUnlisted(err)
 	}
-	revoked, narrowed := c.Revoked(), c.Narrowed()
+	isOfOthers := func(a aclplan.ACL) bool { return c.left != nil && !slices.ContainsFunc(c.left, a.AppliesTo) }
+	revoked, narrowed := slices.DeleteFunc(c.Revoked(), isOfOthers), slices.DeleteFunc(c.Narrowed(), isOfOthers)
 	isMass := loss.MassOfACLs(c.Compare())
 	users, err := c.deletedUsers(ctx)
 	if err = unlessUnlisted(err); err != nil || isMass || len(revoked)+len(narrowed)+len(users) == 0 {
