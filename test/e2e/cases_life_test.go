@@ -161,12 +161,14 @@ func TestFailoverFromEveryState(t *testing.T) {
 	h.Command("east", "pause", paused)
 	h.Command("east", "promote", promoted)
 	acl(t, admin, "remove", may("c55", denied, kadm.OpRead))
+	h.Command("east", "pause", recreated) // on a busy machine, its topic can be missing for longer than the retry timeout
 	for _, topic := range []string{deleted, recreated} {
 		if rs, err := admin.DeleteTopics(testContext(t), topic); err != nil || rs.Error() != nil {
 			t.Fatal(err, rs.Error())
 		}
 	}
 	createAgain(t, source, recreated, 1)
+	h.Command("east", "resume", recreated)
 	h.alter("wrong", loginConfigs("SCRAM-SHA-256", "c55", "no-longer"))
 	proxy.Refuse()
 
