@@ -50,7 +50,7 @@ func run(m *testing.M) int {
 	}
 	binary = os.Getenv("HAWSER_BIN")
 	if binary == "" {
-		binary = filepath.Join(dir, "hawser")
+		binary = filepath.Join(dir, "bin", "hawser") // the keys of the brokers are in dir/hawser
 		build := exec.Command("go", "build", "-trimpath", "-o", binary, "../../cmd/hawser")
 		if out, err := build.CombinedOutput(); err != nil {
 			fmt.Fprintf(os.Stderr, "build hawser: %v\n%s", err, out)
