@@ -43,6 +43,11 @@ func (v groupView) compare(p *GroupPlan, onSource []offsetplan.GroupPosition, me
 		isThere := s.There.Start != kafka.NoOffset || at.changes // it is copied again until offset sync has missed it too
 		isOnlyThere := now == nil && !subscribed[at.group] && isThere
 		mustChange := at.changes && (at.Due || at.Owed)
+		// A group can be behind as well, after a commit without an answer. That must not hide this finding from a promotion.
+		isStale := isOnlyThere && !at.groupMoved && !at.unread && !at.Owed && !runs && v.syncs(at.group)
+		if isStale {
+			found.Stale = append(found.Stale, at.needs(kafka.NoOffset))
+		}
 		switch {
 		case at.Owed && at.Own == nil:
 			found.Lost = append(found.Lost, at.group)
@@ -50,9 +55,7 @@ func (v groupView) compare(p *GroupPlan, onSource []offsetplan.GroupPosition, me
 			found.InUse = append(found.InUse, at.group)
 		case v.isBehind(at, now, runs):
 			found.Behind = append(found.Behind, at.group)
-		case runs, !v.syncs(at.group):
-		case isOnlyThere && !at.groupMoved:
-			found.Stale = append(found.Stale, at.needs(kafka.NoOffset))
+		case runs, !v.syncs(at.group), isStale:
 		case isOnlyThere && at.WasOnSource():
 			found.Outlived = append(found.Outlived, at.needs(kafka.NoOffset))
 		case at.groupMoved && s.Source != nil && s.There.Progress() != s.Want.Progress():
