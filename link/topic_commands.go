@@ -88,7 +88,11 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 		}
 	}
 	if !cmd.ValidateOnly && len(e.ids) > 0 && cmd.Recovery == nil {
-		if err := e.storeAll(ctx, ls.runner(rec.ID)); err != nil {
+		r := ls.runner(rec.ID)
+		if err := e.storeAll(ctx, r); err != nil {
+			if r != nil && e.willFence {
+				r.pushes.Footprint().DoubtStop()
+			}
 			return nil, err
 		}
 	}

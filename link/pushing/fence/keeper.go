@@ -62,6 +62,8 @@ type Keeper struct {
 	// Storing counts the commands that have stored only some of their topics. The missing ones would split the patterns.
 	// It also counts those that have stored a fence, and not yet the stop of its topic.
 	Storing atomic.Int32
+	// unsureUntil is the time in Unix ms until which such a stop may still be stored, although its command has failed.
+	unsureUntil atomic.Int64
 	// Due makes the next Step look at all fences. Any goroutine may set it.
 	Due atomic.Bool
 	// OpenWithoutACLs is footprint.TopicACLs.Open.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 	"sync"
 
 	"github.com/hawserio/hawser/event"
@@ -21,12 +22,20 @@ import (
 
 // The records of the fences of topics.
 
+// lateStopMax is how long a write of metadata without an answer can still be stored.
+const lateStopMax = 30 * time.Second
+
+// DoubtStop keeps all fences for that long, after a failover could not tell whether it has stored its command. Its topics would otherwise open
+// without their fences.
+func (k *Keeper) DoubtStop() { k.unsureUntil.Store(k.Broker.Now().Add(lateStopMax).UnixMilli()) }
+
 // beginLifting stores which fences go, and returns those that have ACLs. The others need no source.
 func (p *pass) beginLifting(ctx context.Context) ([]*meta.Fence, error) {
 	l := p.view()
 	due := slices.DeleteFunc(slices.Clone(p.fences), func(f *meta.Fence) bool { return l.RoleOf(f) != footprint.Goes })
 	going, err := p.changeFences(ctx, due, func(img *meta.Image, f *meta.Fence) bool {
-		if p.Storing.Load() == 0 && p.View(img).Lifts(f) {
+		mayStillStop := p.Storing.Load() > 0 || p.Broker.Now().UnixMilli() < p.unsureUntil.Load()
+		if !mayStillStop && p.View(img).Lifts(f) {
 			f.State = string(aclplan.FenceLifting)
 		}
 		return true
