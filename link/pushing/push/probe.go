@@ -42,6 +42,10 @@ func (r *prober) probe(ctx context.Context, target source.Target) error {
 	if err != nil {
 		return err
 	}
+	if !found[name].Exists && stored.IsHidden(r.broker.Metadata.Image().Links[r.id]) {
+		r.probed = true // the links of a way back can be gone before a late request creates the topic, and nothing would delete it
+		return nil
+	}
 	if !found[name].Exists && stored.MoveOver(r.broker.Metadata.Image(), r.id) != nil {
 		// A move goes on without the probe, as a failback does. The comparison finds the same fault, while the topic is still locked.
 		r.probed = refusesScratch(tryScratch(ctx, target, name, false))
