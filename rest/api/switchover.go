@@ -154,7 +154,8 @@ func (s LinkStatus) DeletionWarnings() (list []string) {
 			topics += ", and any other that has not moved"
 		}
 		list = append(list, "These topics have not moved: "+topics+". Hawser's copies of them stay incomplete on the target, so the ACLs that "+
-			"keep producers out stay too. Delete those ACLs when you delete a copy. Hawser deletes only a copy that still has fillers. Do not "+
+			"keep producers out stay too. Delete those ACLs when you delete a copy, but keep the ALLOW of hawser's user if other ACLs cover the "+
+			"topic. Hawser deletes only a copy that still has fillers. Do not "+
 			"delete a topic that the target had before.")
 	}
 	for _, c := range s.Causes {

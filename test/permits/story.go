@@ -269,13 +269,18 @@ func (s *story) promote() {
 }
 
 // removeLock does what the guide demands for a copy that is deleted. It leaves the ACLs that the owner of either cluster has created.
+// Hawser's own ALLOW stays beside any other ACL of the topic, because that would shut hawser out of a cluster that is open without ACLs.
 func (s *story) removeLock(topic string) {
 	pass, _ := aclplan.Lock(nil, topic, "User:"+Hawser)
 	for _, a := range aclplan.WithoutACLs(s.Target().ACLs(), slices.Concat(s.ownersACLs, s.Source().ACLs())) {
 		stops := a.Denies() && a.ResourceType == Topic && a.Resource == topic && (a.Operation == "WRITE" || a.Operation == "READ")
-		if stops || a == aclplan.ReadAll(topic) || a == pass[0] {
+		if stops || a == aclplan.ReadAll(topic) {
 			s.Target().Revoke(a)
 		}
+	}
+	isOther := func(a aclplan.ACL) bool { return a != pass[0] && a.AppliesTo(topic) }
+	if !slices.ContainsFunc(s.Target().ACLs(), isOther) && !slices.Contains(s.ownersACLs, pass[0]) {
+		s.Target().Revoke(pass[0])
 	}
 }
 
