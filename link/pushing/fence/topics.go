@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 	"sync"
+	"time"
 
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/local/leaders"
