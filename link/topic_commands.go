@@ -68,7 +68,10 @@ func (ls *Links) Command(ctx context.Context, link string, cmd Command) ([]Outco
 	if err := e.planLoss(ctx, img, target); err != nil {
 		return nil, err
 	}
-	stopsAreStored := e.fenceSource(ctx, img)
+	stopsAreStored, err := e.fenceSource(ctx, img)
+	if err != nil {
+		return nil, err
+	}
 	defer stopsAreStored()
 	if cmd.Recovery != nil {
 		if err := e.recover(ctx, img, names); err != nil {

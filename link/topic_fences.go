@@ -3,6 +3,8 @@ package link
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -39,10 +41,10 @@ func (e *execution) declinesFence() bool {
 // topic that still mirrors, so it must wait until the caller has stored the command, and calls done.
 //
 // A promotion only asks here whether it can fence. It sets its fence later, when it has nothing else to wait for.
-func (e *execution) fenceSource(ctx context.Context, img *meta.Image) (done func()) {
+func (e *execution) fenceSource(ctx context.Context, img *meta.Image) (done func(), _ error) {
 	r := e.ls.runner(e.link.ID)
 	if r == nil || !e.fences(img) {
-		return func() {}
+		return func() {}, nil
 	}
 	cmd := fence.Command{OfFailover: true, BeforeStop: true, ValidateOnly: e.cmd.ValidateOnly || e.cmd.Verb == Promote, AskMax: dryAskMax}
 	if !cmd.ValidateOnly {
@@ -55,15 +57,21 @@ func (e *execution) fenceSource(ctx context.Context, img *meta.Image) (done func
 	}
 	keeper := r.pushes.Footprint()
 	keeper.Storing.Add(1)
-	if len(cmd.Topics) > 0 {
-		list, whyNot := r.fenceOrSayWhyNot(ctx, cmd)
-		e.willFence = whyNot == ""
-		e.tellOfFences(e.outcomes[cmd.Topics[0]], list, whyNot)
-	}
-	return func() {
+	done = func() {
 		keeper.Storing.Add(-1)
 		r.pushes.Wake()
 	}
+	if len(cmd.Topics) == 0 {
+		return done, nil
+	}
+	list, whyNot, err := r.fenceOrSayWhyNot(ctx, cmd)
+	if err != nil {
+		done()
+		return nil, err
+	}
+	e.willFence = whyNot == ""
+	e.tellOfFences(e.outcomes[cmd.Topics[0]], list, whyNot)
+	return done, nil
 }
 
 func (e *execution) tellOfFences(first *Outcome, list []fence.Info, whyNot string) {
@@ -111,19 +119,23 @@ func (d deletion) liftUnmoved(ctx context.Context) {
 	})
 }
 
-// fenceOrSayWhyNot relies on the last check while the source is down, so that no fence waits for a permission that the link never had.
-func (r *runner) fenceOrSayWhyNot(ctx context.Context, cmd fence.Command) (_ []fence.Info, whyNot string) {
+// fenceOrSayWhyNot relies on the last check while the source is down, so that no fence waits for a permission that the link never had. It
+// returns an error only if this cluster could not store the fence, because the same command can then succeed with it.
+func (r *runner) fenceOrSayWhyNot(ctx context.Context, cmd fence.Command) (_ []fence.Info, whyNot string, _ error) {
 	if !r.remote.Reachable() {
 		if note := switching.WhyNoFence(r.checker.SourceHasAuthorizer(), r.checker.SourceDeniesFence()); note != nil {
-			return nil, explain.Note(r.name, *note)
+			return nil, explain.Note(r.name, *note), nil
 		}
 		cmd.AskMax = time.Millisecond // an emergency does not wait for a source that is known to be down
 	}
 	list, err := r.pushes.Fence(ctx, cmd)
-	if err != nil {
-		return nil, cmp.Or(obstacle.Of(err).Reason, err.Error())
+	switch {
+	case errors.Is(err, meta.ErrClosed):
+		return nil, "", fmt.Errorf("fence the source: %w", err)
+	case err != nil:
+		return nil, cmp.Or(obstacle.Of(err).Reason, err.Error()), nil
 	}
-	return list, ""
+	return list, "", nil
 }
 
 // refusalsOfFences are the problems that only an administrator can end. A promotion goes on without such a fence, and the status names it.
