@@ -58,7 +58,7 @@ async function planDeletion(page, force) {
   };
   if (isPair(page.status)) return deletionOfPair(page, active.length > 0, [...bound, ...warnings.map(withoutCommands)], remove);
   const incomplete = page.status?.migration?.incomplete || [];
-  if (incomplete.length > 0) owed.push("These topics have not moved: " + some(incomplete).join(", ") + ". Hawser's copies of them stay incomplete on the target, and lose their locks. Do not delete a topic that the target had before.");
+  if (incomplete.length > 0) owed.push("These topics have not moved: " + some(incomplete).join(", ") + ". Hawser's copies of them stay incomplete on the target, and keep their locks. Do not delete a topic that the target had before.");
   return { nodes: [make("p", "", "The link and its credentials are deleted. All topics stay, with their records."), ...notices("wait", [...bound, ...owed]), ...notices("bad", active.length === 0 || incomplete.length > 0 ? [] :
     [count(active.length) + (active.length === 1 ? " mirror topic is" : " mirror topics are") + " failed over first. Records that are not mirrored yet are never copied:",
       ...some(active.map((m) => m.mirror_topic_name + ": lag " + lagWords(totalLag(m))))])], go: [{ title: incomplete.length ? "Confirm: give up the move" : active.length ? "Confirm: fail over and delete" : "Confirm: delete", classes: "main grave", run: remove }] };
