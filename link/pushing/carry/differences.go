@@ -44,7 +44,9 @@ func (v groupView) compare(p *GroupPlan, onSource []offsetplan.GroupPosition, me
 		isOnlyThere := now == nil && !subscribed[at.group] && isThere
 		mustChange := at.changes && (at.Due || at.Owed)
 		// A group can be behind as well, after a commit without an answer. That must not hide this finding from a promotion.
-		isStale := isOnlyThere && !at.groupMoved && !at.unread && !at.Owed && !runs && v.syncs(at.group)
+		followsSource := v.syncs(at.group) && !at.groupMoved && !runs
+		isSettled := !at.unread && !at.Owed
+		isStale := isOnlyThere && followsSource && isSettled
 		if isStale {
 			found.Stale = append(found.Stale, at.needs(kafka.NoOffset))
 		}
