@@ -41,10 +41,20 @@ type Keeper struct {
 	Resumed func()
 	Wakes   chan struct{} // room for one
 
-	mu        sync.Mutex  // guards unwritten, and keeps Look from ending an outage whose topics are not stored yet
+	// turn guards the fields below, and keeps Look from ending an outage whose topics are not stored yet. Its holder waits for the metadata, so it
+	// is no mutex, which would stop the clock of a simulation.
+	turn      chan struct{}
+	makeTurn  sync.Once
 	unwritten []*snapshot // oldest first
-	prepared  accessCopy  // also guarded by mu
+	prepared  accessCopy
 }
+
+func (k *Keeper) lock() {
+	k.makeTurn.Do(func() { k.turn = make(chan struct{}, 1) })
+	k.turn <- struct{}{}
+}
+
+func (k *Keeper) unlock() { <-k.turn }
 
 // Run calls Look until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
@@ -58,8 +68,8 @@ func (k *Keeper) Run(ctx context.Context) {
 		case <-time.After(lookEvery):
 		}
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
+	k.lock()
+	defer k.unlock()
 	k.unwritten, k.prepared = nil, accessCopy{} // another broker coordinates the link now
 }
 
@@ -67,20 +77,20 @@ func (k *Keeper) Run(ctx context.Context) {
 func (k *Keeper) Look(ctx context.Context) error {
 	metadata := k.Broker.Metadata
 	followed := FollowsSource(metadata.Image(), k.Link)
-	k.mu.Lock()
+	k.lock()
 	unwritten := k.write(ctx)
 	k.prepare(ctx)
 	coming := k.prepared.keys
-	k.mu.Unlock()
+	k.unlock()
 	err := cmp.Or(unwritten, k.CheckSource(ctx))
 	for err == nil && len(ending(metadata.Image(), k.Link, coming)) > 0 {
-		k.mu.Lock()
+		k.lock()
 		if len(k.unwritten) > 0 {
-			k.mu.Unlock()
+			k.unlock()
 			break
 		}
 		err = metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) { return ending(img, k.Link, coming), ctx.Err() })
-		k.mu.Unlock()
+		k.unlock()
 	}
 	if !followed && FollowsSource(metadata.Image(), k.Link) {
 		k.Resumed()

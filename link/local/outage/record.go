@@ -37,8 +37,8 @@ func (k *Keeper) Record(ctx context.Context, stopping []stored.Mirror) {
 	if len(stopping) == 0 {
 		return
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
+	k.lock()
+	defer k.unlock()
 	if s := k.take(ctx, stopping); s != nil {
 		k.unwritten = append(k.unwritten, s)
 		if err := k.write(ctx); err != nil {
