@@ -64,6 +64,7 @@ func (b *Broker) startLinks(ctx context.Context) error {
 	if b.cfg.beforeLinks != nil {
 		b.cfg.beforeLinks()
 	}
+	b.keepBuffers(ctx)
 	if err := b.links.Start(ctx); err != nil {
 		return fmt.Errorf("start links: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hawserio/hawser/link"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -57,6 +58,17 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 		return err
 	}
 	return b.raiseProducerIDs(ctx)
+}
+
+// keepBuffers must be called before a link fetches.
+func (b *Broker) keepBuffers(ctx context.Context) {
+	b.background(b.owner.KeepBuffers(ctx, partition.Buffers{
+		Limit:    func() int64 { return (&configs{b}).values().Int("hawser.buffer.bytes") },
+		Compared: func(id kafka.PartitionID) (kafka.Offset, bool) { return link.Compared(b.meta.Image(), id) },
+		CaughtUp: b.links.LastComplete,
+		MayFree:  b.meta.RequireUpgraded,
+	}))
+	b.background(func(ctx context.Context) { b.meta.Watch(ctx, func(_, _ *meta.Image) { b.owner.NoteCompared() }) })
 }
 
 // notesPurges implements partition.Config.NotesPurges. It leaves out Kafka Streams, which purges twice a minute, and only what it has read.

@@ -82,10 +82,10 @@ func (l *Log) Rewrite(bases []kafka.Offset, edit Edit) (*Rewrite, error) {
 	return r, nil
 }
 
-// groupOf finds the segments. It returns nil if they are not neighbors, not durable, or if no segment follows them. It needs mu.
+// groupOf finds the segments. It returns nil if they are not neighbors, or not sealed and durable. It needs mu.
 func (l *Log) groupOf(bases []kafka.Offset) []*segment {
 	i := slices.IndexFunc(l.segs, func(g *segment) bool { return len(bases) > 0 && g.base == bases[0] })
-	if i < 0 || i+len(bases) >= len(l.segs) || l.closed {
+	if i < 0 || i+len(bases) > len(l.segs) || l.closed {
 		return nil
 	}
 	group := l.segs[i : i+len(bases) : i+len(bases)]
@@ -215,7 +215,7 @@ func (r *Rewrite) Swap() error {
 	l.mu.RLock()
 	err := l.usable()
 	at := slices.Index(l.segs, r.group[0])
-	if at < 0 || at+len(r.group) >= len(l.segs) || !slices.Equal(l.segs[at:at+len(r.group)], r.group) {
+	if at < 0 || at+len(r.group) > len(l.segs) || !slices.Equal(l.segs[at:at+len(r.group)], r.group) {
 		err = errors.Join(err, ErrReplaced)
 	}
 	segs := l.segs

@@ -244,6 +244,10 @@ func brokerOwnKeys() []Key {
 		{Name: "hawser.sasl.oauthbearer.unsecured.enable", Type: Bool, Default: "false", Fixed: true,
 			Doc: "Accepts OAUTHBEARER tokens without a signature. Anyone can create such tokens, so use this only for tests. Kafka accepts them if no " +
 				"key set is configured."},
+		Key{Name: "hawser.buffer.bytes", Type: Long, Default: "0",
+			Doc: "Maximum size in bytes of all mirror topics on a broker whose records go on to another Kafka. At this size, hawser frees old records " +
+				"that the other Kafka has. With 0, it is three quarters of the space that they could use on the volume, and a bucket has no limit. " +
+				"With -1, hawser frees nothing."}.with(atLeast(-1)),
 		Key{Name: "hawser.sync.bytes", Type: Long, Default: "33554432", Fixed: true,
 			Doc: "Number of unsynced bytes in all partitions that starts a sync to disk immediately."}.with(atLeast(1)),
 		Key{Name: "hawser.sync.delay.ms", Type: Long, Default: "10", Fixed: true,

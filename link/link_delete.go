@@ -12,6 +12,7 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/closed"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/recovery/window"
@@ -286,6 +287,15 @@ func (d deletion) stopMirrors(ctx context.Context) error {
 	live := liveNames(ls.env.Metadata.Image(), rec.ID)
 	if len(live) == 0 {
 		return nil
+	}
+	img := ls.env.Metadata.Image()
+	for _, m := range stored.Mirrors(img, rec.ID) {
+		if !m.State.Live() || !stored.HasFreed(img, m.Topic.ID) {
+			continue
+		}
+		if err := leaders.GiveUpFreed(ctx, ls.broker, m.Topic); err != nil { // the Kafkas keep them
+			return failure.OfBroker("let topic '"+m.Topic.Name+"' begin with the records in its buffer", err)
+		}
 	}
 	cmd := Command{Verb: Failover, TwoWriters: true, Release: true, NoFence: true, KeepTorn: true, Topics: live}
 	if _, err := ls.Command(ctx, rec.Name, cmd); err != nil {

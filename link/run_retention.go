@@ -77,6 +77,26 @@ func (ls *Links) CaughtUp(id kafka.PartitionID) time.Time {
 	return time.Time{}
 }
 
+// LastComplete is CaughtUp for a partition that is still being fetched.
+func (ls *Links) LastComplete(id kafka.PartitionID) time.Time {
+	r, topic := ls.mirroring(id.Topic)
+	if rec := ls.env.Metadata.Image().Mirrors[id.Topic]; r != nil && rec != nil {
+		return r.partitions.Status(stored.NewMirror(rec, topic), id.Partition).CaughtUp
+	}
+	return time.Time{}
+}
+
+// Compared implements partition.Buffers.Compared.
+func Compared(img *meta.Image, id kafka.PartitionID) (below kafka.Offset, isBuffer bool) {
+	rec := img.Mirrors[id.Topic]
+	if rec == nil {
+		return 0, false
+	}
+	below, isBuffer = stored.Compared(img, rec, id.Partition)
+	willTranslate := isBuffer && below == 0 && settings.Translates(img.Links[rec.Link], rec.SourceTopic)
+	return below, isBuffer && !willTranslate
+}
+
 // SourceAt returns the last known end of a mirror partition's source, and its offsets per second then. Each is 0 if it is unknown.
 func (ls *Links) SourceAt(id kafka.PartitionID) (end kafka.Offset, rate float32) {
 	if r, topic := ls.mirroring(id.Topic); r != nil {

@@ -112,11 +112,12 @@ func (r *runner) newChecker() *readiness.Checker {
 
 func (r *runner) knownHere() readiness.Here {
 	img, set := r.ls.env.Metadata.Image(), r.remote.Settings()
+	isBuffer := stored.TargetOf(img, r.id) != nil && r.ls.broker.Partitions.BufferUse().Limit >= 0
 	here := readiness.Here{Broker: r.ls.env.Broker, Now: r.ls.env.Now(), Link: r.name, Selection: r.tasks.Selection(), Quotas: img.Quotas,
 		Mirrors: map[string]readiness.Mirror{}, Stopped: map[string]readiness.Stopped{}, TaskErrors: map[string]string{}, ACLs: map[aclplan.ACL]bool{},
 		Users: map[string][]string{}, Certificate: r.ls.Certificates()[r.name],
 		IsNew:      r.tasks.IsNew,
-		HasRoom:    func(bytes int64) bool { return r.ls.broker.Partitions.Room(bytes) == nil },
+		HasRoom:    func(bytes int64) bool { return isBuffer || r.ls.broker.Partitions.Room(bytes) == nil },
 		SyncsGroup: func(group string) bool { return set.Offsets.Enabled && set.Offsets.Filters.MatchLocal(group) },
 		SyncsACL:   func(a aclplan.ACL) bool { return set.ACLs.Enabled && set.ACLs.Match(a) }}
 	if set.Quotas.Enabled {
@@ -303,7 +304,7 @@ func (r *runner) checkedMirror(info MirrorInfo, topic *meta.Topic) readiness.Mir
 		m.Bytes += r.ls.broker.Partitions.Tail(id, 0)
 		if part := r.ls.broker.Partitions.Mirror(id); part != nil {
 			at := part.Offsets()
-			m.Offsets += int64(at.LogEnd - at.LogStart)
+			m.Offsets += int64(at.LogEnd - at.BufferStart())
 		}
 	}
 	for _, lag := range info.Lags {

@@ -111,6 +111,15 @@ func (l pushingLink) CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, m
 	return nil
 }
 
+// RefillOver implements push.Link.
+func (l pushingLink) RefillOver(ctx context.Context, m stored.Mirror, from []kafka.Offset) error {
+	r := l.runner.ls.runner(m.Rec.Link)
+	if r == nil {
+		return errLinkStarts
+	}
+	return r.partitions.Refill(ctx, m, from)
+}
+
 // CompleteAtOver implements push.Link.
 func (l pushingLink) CompleteAtOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) map[kafka.TopicID]time.Time {
 	if r := l.runner.ls.runner(link); r != nil {

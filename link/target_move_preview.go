@@ -76,7 +76,7 @@ func (ls *Links) planMove(ctx context.Context, img *meta.Image, move, target *me
 		return none, failure.OfSource(doing, err)
 	}
 	defer to.Close()
-	p, err := preview.Move{Image: img, Now: ls.env.Now, Room: ls.broker.Partitions.Room,
+	p, err := preview.Move{Image: img, Now: ls.env.Now, Room: ls.broker.Partitions.Room, BufferLimit: ls.broker.Partitions.BufferUse().Limit,
 		From: preview.Side{Link: move, Settings: set, Client: from}, To: preview.Side{Link: target, Settings: setThere, Client: to}}.Plan(ctx)
 	if err != nil {
 		return none, failure.OfSource(doing, err)

@@ -80,11 +80,12 @@ func logStarts(ctx context.Context, cluster source.Client, mirrors []stored.Mirr
 	return starts, err
 }
 
-// laterStarts returns the topics whose copies begin later than their source. For a topic that begins at a seam, that copy is the target's.
+// laterStarts returns the topics whose copies begin later than their source. If hawser lacks a topic's older records, that copy is the target's.
 func (r *runner) laterStarts(ctx context.Context, mirrors []stored.Mirror) map[kafka.TopicID]promoteplan.LaterStart {
 	later := r.partitions.LaterStarts(ctx, mirrors)
-	target := r.targetRunner(r.ls.env.Metadata.Image())
-	continued := slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return m.Rec.Seam == nil })
+	img := r.ls.env.Metadata.Image()
+	target := r.targetRunner(img)
+	continued := slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return !stored.LacksOlder(img, m.Rec) })
 	if target == nil || len(continued) == 0 {
 		for _, m := range continued {
 			if one := later[m.Topic.ID]; stored.IsSeamStart(m.Rec, one.Partition, one.Here) {

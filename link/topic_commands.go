@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -260,6 +261,12 @@ func (e *execution) check(ctx context.Context, img *meta.Image, names []string, 
 		e.showRestore(m.Topic.ID, out)
 		if e.endsFailback(img, m) {
 			e.failbacks = append(e.failbacks, name)
+			continue
+		}
+		if opensWithoutTarget := e.stops() && m.State.Live() && stored.TargetName(e.link) == ""; (opensWithoutTarget || e.opensHere(img, m)) &&
+			stored.HasFreed(img, m.Topic.ID) {
+			out.Code, out.Text = 400, fmt.Sprintf("Topic '%s' cannot open on hawser, which has freed its older records. Use it on the source or on the "+
+				"target, or delete the mirror topic and mirror it again.", name)
 			continue
 		}
 		if e.opensHere(img, m) {

@@ -227,7 +227,9 @@ func (r *runner) checkedReaders(ctx context.Context) (found readiness.Readers, _
 	found.Differences, errs[1] = r.tasks.Compare(ctx, mirrors, task.Scope{Configs: img.Links[r.id] != nil && settings.Protecting(img.Links[r.id])})
 	found.Moved, errs[2] = r.tasks.Moved(ctx)
 	if stored.IsPair(img.Links[r.id]) { // only the standby has the older records of a continued topic, so no push can compare them
-		continued := slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return !m.State.Follows() || m.Rec.Seam == nil })
+		continued := slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool {
+			return !m.State.Follows() || !stored.LacksOlder(r.ls.env.Metadata.Image(), m.Rec)
+		})
 		found.NotCopied, errs[4] = r.tasks.NotCopied(ctx, continued, r.laterStarts(ctx, continued))
 	}
 	if link := img.Links[r.id]; link == nil || !settings.PurposeOf(link).Moves {

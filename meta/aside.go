@@ -42,6 +42,8 @@ type Aside struct {
 	Awaited []Landing `json:"awaited,omitempty"`
 	// Missed has the landings that were not mirrored completely, so that their records are owed again.
 	Missed []Landing `json:"missed,omitempty"`
+	// OnlyOnKafka says that the older records of a whole topic do not fit on hawser, so that a Kafka must keep its topic. It needs Level.
+	OnlyOnKafka bool `json:"only_on_kafka,omitempty"`
 	// Disputed says that a repair has left the topic deleted, because its name has new readers. A person must choose.
 	Disputed bool `json:"disputed,omitempty"`
 	// Temporary is set while a repair has changed the source for the return of this topic.

@@ -172,6 +172,7 @@ func (p *Partitions) clone() *Partitions {
 			frozen := *e.Frozen
 			e.Frozen = &frozen
 		}
+		e.KnownEnds = slices.Clone(e.KnownEnds)
 		e.Cuts = slices.Clone(e.Cuts)
 		for j := range e.Cuts {
 			e.Cuts[j].Dead = slices.Clone(e.Cuts[j].Dead)

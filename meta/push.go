@@ -159,6 +159,8 @@ type PushFill struct {
 	Parts []FillPart `json:"parts,omitempty"`
 	// Saves is the bytes of the markers that the fillers replace, if a move needs an acknowledgement for so many (rule F30).
 	Saves int64 `json:"saves,omitempty"`
+	// Rises says that the ends of the fillers are not final, because the mirror topic has not caught up (rule U6). It needs Level.
+	Rises bool `json:"rises,omitempty"`
 }
 
 // FillPart is one partition of a PushFill. It has the fields of link/state/pushplan.FillPart, which explains them.

@@ -87,6 +87,11 @@ type Partition struct {
 	// Jumps lists the gaps where the source had deleted records before they were mirrored (rules D4, D5), in rising order. Gaps below the
 	// log start are dropped.
 	Jumps []Jump `json:"jumps,omitempty"`
+	// Freed has the records that only the target of the link has, from the log start to the buffer start (rule U1). RefilledMs is the Unix time in
+	// ms at which the log was last emptied to fetch such records again (rule U5). Both need Level, and so does KnownEnds.
+	Freed      OffsetRange `json:"freed,omitzero"`
+	RefilledMs int64       `json:"refilled_ms,omitempty"`
+	KnownEnds  []KnownEnd  `json:"known_ends,omitempty"`
 	// Lineage is who minted the epochs of this log (rule T4), rising.
 	Lineage []Lineage `json:"lineage,omitempty"`
 	// Home is the id of the log in the store: zero for the topic's own, or that of the copy that has replaced it (rule T3). Left is the
@@ -106,6 +111,16 @@ type Partition struct {
 	// Undeleted is the first epoch after the topic was last undeleted, or 0. A transaction from an earlier one may have missed its marker.
 	Undeleted kafka.LeaderEpoch `json:"undeleted,omitempty"`
 }
+
+// KnownEnd is a transaction that has ended on the source, although its marker was not mirrored yet (rule U4).
+type KnownEnd struct {
+	Producer kafka.ProducerID `json:"producer"`
+	First    kafka.Offset     `json:"first"`
+	Aborted  bool             `json:"aborted,omitempty"`
+}
+
+// HasFreed reports whether the log lacks records above its log start.
+func (p *Partition) HasFreed() bool { return p.Freed.From < p.Freed.To }
 
 // HeldBy reports whether a run of a broker may open and change the partition.
 func (p *Partition) HeldBy(life int64) bool { return life == 0 || p.Life == life && p.Handover == nil }
@@ -380,6 +395,9 @@ type Mirror struct {
 	// only markers. They are sorted by partition and offset, and need Seams.
 	OnlyOnSource []KeptRange `json:"only_on_source,omitempty"`
 	OnlyOnTarget []KeptRange `json:"only_on_target,omitempty"`
+	// Unfetched has, for each partition, the freed offset from which the source has records that the target lacks, or NoOffset. After a
+	// failover, those count as unmirrored. It needs Level.
+	Unfetched []kafka.Offset `json:"unfetched,omitempty"`
 	// Overlap is set while the standby of a pair has a topic of this name that cannot be continued.
 	Overlap *Overlap `json:"overlap,omitempty"`
 	// Lost counts records that the source removed before they were mirrored, by partition.

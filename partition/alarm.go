@@ -39,8 +39,8 @@ func (p *Partition) SetAlarm(a *Alarm, seen Offsets) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := p.offsets()
-	now.LogEnd = seen.LogEnd
-	if now != seen || m.err != nil { // readers do not see the log end
+	now.LogEnd, now.Size, now.Buffer = seen.LogEnd, seen.Size, seen.Buffer // readers do not see these
+	if now != seen || m.err != nil {
 		return false
 	}
 	if m.alarms == nil {

@@ -334,7 +334,9 @@ func (p *Partition) applied(b batch.Batch, nowMs int64) {
 		return
 	}
 	p.visible.mu.Lock()
-	p.visible.ended = append(p.visible.ended, ended)
+	if _, hasPassed := knownEnd(p.visible.known, ended.id, ended.start); !hasPassed {
+		p.visible.ended = append(p.visible.ended, ended)
+	}
 	p.visible.mu.Unlock()
 }
 
@@ -344,7 +346,7 @@ func (p *Partition) grown() {
 	m.mu.Lock()
 	m.logEnd = p.end()
 	m.logStart = p.log.StartOffset()
-	m.firstOpen, m.aborted = p.derived.firstOpen(), p.derived.aborted
+	m.showTransactions(p.derived)
 	var err error
 	if p.owner.cfg.Unsafe || plant.On("shown-unsynced") {
 		m.synced = m.logEnd

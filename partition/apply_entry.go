@@ -75,7 +75,7 @@ func (p *Partition) settleLog(entry meta.Partition) error {
 	return nil
 }
 
-// truncateLog finishes a truncation, or removes everything before a gap.
+// truncateLog finishes a truncation, or removes everything before a gap or the buffer start.
 func (p *Partition) truncateLog(entry meta.Partition) (cut bool, err error) {
 	if at := entry.Cutting; at != nil && (*at < p.log.EndOffset() || *at < p.virtualEnd || entry.Replacing != nil) {
 		if err := p.removeSnapshotsAbove(*at); err != nil {
@@ -104,6 +104,11 @@ func (p *Partition) truncateLog(entry meta.Partition) (cut bool, err error) {
 			p.derived.forgetBatches(entry.Jumps[n-1].To)
 		}
 	}
+	if entry.HasFreed() {
+		if err := p.log.MoveStart(min(entry.Freed.To, p.log.EndOffset())); err != nil {
+			return cut, p.storageError("move the buffer start", err)
+		}
+	}
 	return cut, nil
 }
 
@@ -129,7 +134,7 @@ func (p *Partition) finishStop(entry meta.Partition) error {
 			continue
 		}
 		outcome := batch.Abort
-		if slices.Contains(entry.Stop.Commits, o.id) {
+		if end, isKnown := knownEnd(entry.KnownEnds, o.id, o.start); isKnown && !end.Aborted || slices.Contains(entry.Stop.Commits, o.id) {
 			outcome = batch.Commit
 		}
 		if err := p.endOpen(o.id, outcome, entry, now); err != nil {
@@ -186,7 +191,8 @@ func (p *Partition) refresh() {
 	if m.entry.Role == meta.RoleMirror {
 		p.derived.forgetGone(m.logStart)
 	}
-	m.firstOpen, m.aborted, m.ended = p.derived.firstOpen(), p.derived.aborted, nil
+	m.showTransactions(p.derived)
+	m.ended = nil
 	if truncated {
 		m.failWaits(m.logEnd, kafka.Errorf(kafka.NotLeaderForPartition, "The log of partition %s was truncated to %d.", p.name, m.logEnd))
 	}

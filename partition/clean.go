@@ -78,6 +78,9 @@ func (p *Partition) Dirt(now time.Time) (d retain.Dirt, worth bool) {
 	if kept, is := p.kept(); is {
 		stable = min(stable, kept.Floor)
 	}
+	if known := p.openWithKnownEnds(); len(known) > 0 { // the cleaner learns an outcome only from its marker
+		stable = min(stable, known[0].First)
+	}
 	segments := p.segments()
 	if hold := p.owner.cfg.Hold; hold != nil && offsets.Role == meta.RoleOpen {
 		var own kafka.Offset // of a partition that was added after the failover

@@ -236,7 +236,7 @@ func (p *Partition) PassedGap() meta.OffsetRange {
 	}
 	from, markers := max(entry.Stop.Offset, entry.Stop.Returned), 0
 	hasRecords := errors.New("the gap may have records")
-	err := p.log.Scan(max(from, at.LogStart), true, func(b batch.Batch) error {
+	err := p.log.Scan(max(from, at.BufferStart()), true, func(b batch.Batch) error {
 		markers++
 		switch {
 		case b.BaseOffset() >= to:

@@ -147,6 +147,9 @@ func (p *Partition) ScanHeaders(from, to kafka.Offset, yield func(batch.Batch) e
 	if err := p.Err(); err != nil || from >= min(to, p.log.EndOffset()) {
 		return err
 	}
+	if from < p.Offsets().FreedTo {
+		return ErrFreed
+	}
 	err := p.log.Scan(from, true, func(b batch.Batch) (err error) {
 		if b.BaseOffset() >= to {
 			return errNothingToDo // far enough

@@ -72,6 +72,7 @@ func (p *Partition) AppendMirrored(ctx context.Context, m Mirrored) error {
 		p.owner.syncer.release(int64(len(r.bytes)))
 		return err
 	}
+	p.useRoom(int64(len(r.bytes)))
 	p.owner.syncer.appended(p, len(r.bytes), p.visible.mirroredNeed(), appendHint{more: m.More, unhurried: m.Unhurried})
 	return nil
 }
@@ -154,6 +155,9 @@ func (p *Partition) appendMirrored(m Mirrored, r run) error {
 	if last := p.log.LastEpoch(); r.first.LeaderEpoch() < last {
 		return fmt.Errorf("mirror partition %s: %w: from %d to %d at offset %d",
 			p.name, ErrEpochBack, last, r.first.LeaderEpoch(), r.first.BaseOffset())
+	}
+	if err := p.checkKnownEnds(r.bytes); err != nil {
+		return err
 	}
 	if m.Behind > farBehind {
 		p.log.KeepCached(cachedTail)

@@ -112,6 +112,7 @@ type Owner struct {
 	markWriter *markWriter
 	syncTimes  event.Histogram
 	reconciler *reconciler
+	buffers    buffers
 	decoding   chan struct{} // has a value for each compressed batch that is being checked
 	pieces     chan struct{} // has one for each piece that CopyTail has in memory
 
@@ -156,6 +157,7 @@ func NewOwner(cfg Config, st store.Store, stream Stream) *Owner {
 	o := &Owner{cfg: cfg, store: st, storer: &storer{stream: stream, life: cfg.Life}, syncer: newSyncer(cfg, st),
 		markWriter: newMarkWriter(cfg.MarkDelay), partitions: map[kafka.PartitionID]*Partition{}, withheld: map[kafka.PartitionID]error{},
 		sizes: map[kafka.TopicID]int{}}
+	o.buffers.wakes = make(chan struct{}, 1)
 	o.pieces = make(chan struct{}, piecesAtOnce)
 	o.decoding = make(chan struct{}, max(4, 2*runtime.GOMAXPROCS(0)))
 	o.reconciler = newReconciler(o)

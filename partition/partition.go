@@ -47,6 +47,8 @@ type Partition struct {
 	sourceStart atomic.Int64              // see SourceStart
 	released    atomic.Int64              // see Released
 
+	buffer buffer
+
 	// cleaning is held while the log is compacted.
 	cleaning sync.Mutex
 	// transition is the transition lock. It has a value from before appends stop until they are accepted again.
@@ -83,7 +85,8 @@ type Partition struct {
 
 // Offsets is the state of a partition at one moment.
 type Offsets struct {
-	LogStart      kafka.Offset      // first offset that can be read
+	LogStart      kafka.Offset      // the records below it are deleted
+	FreedTo       kafka.Offset      // the records from LogStart up to it are freed; 0 if none are
 	LastStable    kafka.Offset      // exclusive end for read_committed
 	HighWatermark kafka.Offset      // exclusive end for all consumers: the synced end
 	LogEnd        kafka.Offset      // offset of the next record
@@ -91,6 +94,8 @@ type Offsets struct {
 	Role          meta.Role         // RoleFrozen also during a transition
 	Generation    int64
 	Size          int64 // bytes
+	RefilledMs    int64 // as in the entry
+	Buffer        BufferState
 }
 
 // ID returns the id of the partition.
@@ -107,6 +112,7 @@ func (p *Partition) Offsets() Offsets {
 	if p.log != nil {
 		o.Size = p.log.Size()
 	}
+	o.Buffer = p.bufferState()
 	return o
 }
 
@@ -129,7 +135,8 @@ func (p *Partition) offsets() Offsets {
 		Epoch:         m.entry.Epoch,
 		Role:          m.entry.Role,
 		Generation:    m.entry.Generation,
-	}
+		RefilledMs:    m.entry.RefilledMs,
+	}.withFreed(&m.entry)
 	if m.frozen {
 		o.Role = meta.RoleFrozen
 	}

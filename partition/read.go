@@ -39,6 +39,7 @@ type view struct {
 	cuts      []meta.Cut
 	jumps     []meta.Jump
 	aborted   abortedIndex
+	known     []meta.KnownEnd
 	replacing *meta.Replacing
 	gapEnd    kafka.Offset
 	isMarked  bool // the gap ends with a marker
@@ -58,7 +59,7 @@ func (p *Partition) viewOf(client bool) (view, error) {
 		offsets = offsets.forClients(&m.entry)
 	}
 	isMarked := m.entry.GapEnd() > 0 && m.entry.Stop.Marked
-	return view{offsets, m.entry.Cuts, m.entry.Jumps, m.aborted, m.entry.Replacing, m.entry.GapEnd(), isMarked}, nil
+	return view{offsets, m.entry.Cuts, m.entry.Jumps, m.aborted, m.known, m.entry.Replacing, m.entry.GapEnd(), isMarked}, nil
 }
 
 // end is how far a reader with this isolation level can read, exclusive.
@@ -90,7 +91,7 @@ func (v *view) checkEpoch(current kafka.LeaderEpoch, name kafka.TopicPartition) 
 		current, name, v.Epoch)
 }
 
-// Read returns immediately with the available batches, possibly none. Errors are kafka.Error: OFFSET_OUT_OF_RANGE,
+// Read returns immediately with the available batches, possibly none. Errors are kafka.Error: ErrFreed, OFFSET_OUT_OF_RANGE,
 // FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH or KAFKA_STORAGE_ERROR.
 func (p *Partition) Read(r Read) (Answer, error) {
 	// A truncation between reading the offsets and reading the log could return unsynced records. In that case, try again.
@@ -114,7 +115,7 @@ func (p *Partition) Read(r Read) (Answer, error) {
 			continue
 		case errors.Is(err, commitlog.ErrOutOfRange):
 			// The log start has just moved, or the log is being truncated.
-			if after.LogStart == v.LogStart {
+			if after.BufferStart() == v.BufferStart() {
 				return Answer{Offsets: v.during(v.replacing)}, nil
 			}
 			continue
@@ -144,6 +145,9 @@ func (p *Partition) readAt(r Read, v *view) (Answer, error) {
 	}
 	if r.From < v.LogStart || r.From > v.reach() {
 		return answer, p.outOfRange(r.From, v)
+	}
+	if r.From < v.FreedTo {
+		return answer, ErrFreed
 	}
 	end := v.end(r.Isolation)
 	first, done, err := p.readInherited(r, &answer)
@@ -178,7 +182,7 @@ func (p *Partition) readAt(r Read, v *view) (Answer, error) {
 			continue // a compaction removed everything before a gap, and a reader would wait there forever
 		}
 		if r.Isolation == kafka.ReadCommitted {
-			answer.Aborted = v.aborted.between(from, upTo)
+			answer.Aborted = v.abortedBetween(from, upTo)
 		}
 		return answer, nil
 	}
@@ -289,6 +293,11 @@ func (p *Partition) timed(ms int64, isolation kafka.Isolation) (commitlog.TimedO
 	}
 	if found.Offset < v.LogStart {
 		return none, nil
+	}
+	if v.FreedTo > 0 && ms != Largest {
+		if oldest, _ := p.search(0, v.LogStart, v.end(isolation)); oldest.Offset == found.Offset { // a freed record may be the answer
+			return none, ErrFreed
+		}
 	}
 	return found, nil
 }

@@ -55,6 +55,9 @@ func (p *Partition) JumpTo(ctx context.Context, generation int64, offset kafka.O
 				jumps = append(jumps, j)
 			}
 		}
+		if !keep {
+			now.Freed = meta.OffsetRange{}
+		}
 		now.Jumps = append(jumps, meta.Jump{From: from, To: offset, Reset: !keep})
 		now.Jumps = now.Jumps[max(0, len(now.Jumps)-jumpsMax):]
 		return now, nil
@@ -130,7 +133,7 @@ func (p *Partition) planTruncation(offset kafka.Offset) (truncation, error) {
 		return truncation{}, kafka.Errorf(kafka.InvalidRequest, "Partition %s cannot be truncated to offset %d.", p.name, offset)
 	}
 	c := truncation{at: offset, logEnd: offsets.LogEnd, visible: offset < offsets.HighWatermark, last: p.log.LastEpoch(), epoch: offsets.Epoch}
-	if c.at > offsets.LogStart {
+	if c.at > offsets.BufferStart() {
 		var err error
 		if c.at, err = p.endBelow(c.at); err != nil {
 			return truncation{}, p.storageError("find the offset to truncate to", err)
@@ -142,7 +145,7 @@ func (p *Partition) planTruncation(offset kafka.Offset) (truncation, error) {
 		c.at, c.whole = 0, true
 	}
 	c.entry = meta.Cut{Offset: c.at, Last: kafka.NoEpoch, Dead: deadEpochs(p.log.Epochs(), c.at), AtMs: p.now().UnixMilli()}
-	if c.at > offsets.LogStart {
+	if c.at > offsets.BufferStart() {
 		c.entry.Last = p.log.EpochAt(c.at - 1)
 	}
 	return c, nil
@@ -177,6 +180,7 @@ func (c truncation) apply(now meta.Partition) meta.Partition {
 	now.Generation++
 	at := c.at
 	now.Cutting = &at
+	now.Freed, now.KnownEnds = freedRange(now.Freed.From, min(now.Freed.To, at)), nil
 	// The reconciler may have published an epoch since the plan, and so shown more records.
 	visible := c.visible || now.Epoch > c.epoch
 	if visible && !plant.On("epoch-not-raised") {

@@ -72,6 +72,16 @@ func (p *Partition) FollowLogStart(ctx context.Context, generation int64, source
 // moveStart moves the log start forward, durably. It needs the transition lock. The partition can be used while it waits for the
 // store.
 func (p *Partition) moveStart(to kafka.Offset) error {
+	if at := p.Offsets(); at.FreedTo > 0 && to > at.LogStart {
+		if err := p.storeFreed(at.Generation, to, at.FreedTo); err != nil {
+			return err
+		}
+	}
+	return p.moveLogStart(to)
+}
+
+// moveLogStart is moveStart for the log itself, which begins at the buffer start.
+func (p *Partition) moveLogStart(to kafka.Offset) error {
 	if err := p.moveStartNow(to); err != nil {
 		return err
 	}
@@ -96,7 +106,8 @@ func (p *Partition) moveStartNow(to kafka.Offset) error {
 	if m.entry.Role == meta.RoleMirror {
 		p.derived.forgetGone(p.log.StartOffset())
 	}
-	m.logStart, m.firstOpen, m.aborted = p.log.StartOffset(), p.derived.firstOpen(), p.derived.aborted
+	m.logStart = p.log.StartOffset()
+	m.showTransactions(p.derived)
 	err := m.move()
 	m.mu.Unlock()
 	p.failOn(err)

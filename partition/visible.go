@@ -31,7 +31,8 @@ type visible struct {
 	// high watermark yet. They still count as open.
 	firstOpen kafka.Offset
 	ended     []decided
-	aborted   abortedIndex // shares the memory of derived, which only grows after its end
+	aborted   abortedIndex    // shares the memory of derived, which only grows after its end
+	known     []meta.KnownEnd // of the open transactions before firstOpen; never changed in place
 	// gap has the unused offsets before the first record after a failover. While its transaction is open, the last stable offset stays before them.
 	gap meta.OffsetRange
 

@@ -50,6 +50,12 @@ type Roomer interface {
 	Room(n int64) error
 }
 
+// Spacer is a Roomer that can say how much room it has.
+type Spacer interface {
+	// FreeBytes returns the free space without the reserved part.
+	FreeBytes() (bytes int64, isKnown bool)
+}
+
 // Reserver is a Roomer that lets a failover use a part of the reserved space.
 type Reserver interface {
 	// RoomInReserve returns ErrNoRoom if n more bytes do not fit into that part.

@@ -59,7 +59,7 @@ func (r *restRecords) readHere(ctx context.Context, search rest.RecordSearch) (r
 		return rest.RecordsRead{}, err
 	}
 	shown, _ := p.Shown() // the read reports an error
-	start, end := shown.LogStart, shown.HighWatermark
+	start, end := shown.BufferStart(), shown.HighWatermark
 	s := recordSearch{RecordSearch: search, schemas: r.b.Schemas, unpacking: r.b.unpacking, at: min(max(kafka.Offset(search.From), start), end)}
 	if search.Since != nil {
 		err := s.unpacking.do(ctx, func() error {

@@ -128,27 +128,31 @@ func (env *Env) aliases(set *closed.Set) renaming {
 type collector struct{ env *Env }
 
 var (
-	metricUp         = desc("hawser_uptime_seconds", "Seconds since the broker was started.")
-	metricRestore    = desc("hawser_restore_unconfirmed", "1 while a restored cluster waits for its confirmation.")
-	metricTopics     = desc("hawser_topics", "Topics of the cluster, including internal topics.")
-	metricPartitions = desc("hawser_partitions", "Partitions of this broker: working or offline (state out of service).", "state")
-	metricUnsynced   = desc("hawser_unsynced_bytes", "Bytes written but not yet synced to disk. A crash now would lose them.")
-	metricDiskSize   = desc("hawser_disk_size_bytes", "Size of the volume with the data directory. Absent if unknown.")
-	metricDiskFree   = desc("hawser_disk_free_bytes", "Bytes that the broker can still use on the volume with the data directory. Absent if unknown.")
-	metricLogBytes   = gaugeOfMany("hawser_topic_log_bytes", "Size of a topic's logs in bytes. Absent while one of its partitions is offline.", "topic")
-	metricLogEnd     = gaugeOfMany("hawser_topic_records_end", "Sum of the high watermarks of a topic's partitions. Absent while one of them is offline.", "topic")
-	metricConns      = desc("hawser_kafka_connections", "Open connections of Kafka clients.")
-	metricRequests   = desc("hawser_kafka_requests_total", "Requests of Kafka clients.", "api")
-	metricBusy       = desc("hawser_kafka_request_seconds_total", "Total duration of requests in seconds, including wait times.", "api")
-	metricThrottle   = desc("hawser_kafka_throttle_seconds_total", "Total throttle time in seconds that clients got from their quotas.", "api")
-	metricSyncs      = desc("hawser_log_sync_seconds", "Duration of syncs of a partition log to disk.")
-	metricStalled    = desc("hawser_log_stalled_seconds", "For how long clients have waited while nothing became durable. 0 until the broker refuses records.")
-	metricEvents     = desc("hawser_events_total", "Events, by the name that the log and the console show.", "event")
-	metricBuild      = desc("hawser_build_info", "Always 1. The label contains the version.", "version")
-	metricProduce    = desc("hawser_kafka_produce_seconds", "Duration of produce requests, including the wait for the sync to disk.")
-	metricFetch      = desc("hawser_kafka_fetch_seconds", "Duration of fetch requests, including the wait for records.")
-	metricCertEnd    = desc("hawser_certificate_end_seconds", "Expiry time of a certificate that this broker uses, in Unix time.", "of")
-	metricBytes      = desc("hawser_kafka_bytes_total", "Bytes of requests (in) and responses (out).", "direction")
+	metricUp          = desc("hawser_uptime_seconds", "Seconds since the broker was started.")
+	metricRestore     = desc("hawser_restore_unconfirmed", "1 while a restored cluster waits for its confirmation.")
+	metricTopics      = desc("hawser_topics", "Topics of the cluster, including internal topics.")
+	metricPartitions  = desc("hawser_partitions", "Partitions of this broker: working or offline (state out of service).", "state")
+	metricUnsynced    = desc("hawser_unsynced_bytes", "Bytes written but not yet synced to disk. A crash now would lose them.")
+	metricBufferLimit = desc("hawser_buffer_limit_bytes", "Size at which hawser frees records that the target of their link has. Absent without a limit.")
+	metricBuffer      = desc("hawser_buffer_bytes", "Size of the mirror topics whose records go on to another Kafka.")
+	metricBufferHeld  = desc("hawser_buffer_held_bytes", "The part of that size which cannot be freed, because the other Kafka may lack it.")
+	metricBufferFull  = desc("hawser_buffer_full_partitions", "Partitions that had caught up with their source, and now wait for room in the buffer.")
+	metricDiskSize    = desc("hawser_disk_size_bytes", "Size of the volume with the data directory. Absent if unknown.")
+	metricDiskFree    = desc("hawser_disk_free_bytes", "Bytes that the broker can still use on the volume with the data directory. Absent if unknown.")
+	metricLogBytes    = gaugeOfMany("hawser_topic_log_bytes", "Size of a topic's logs in bytes. Absent while one of its partitions is offline.", "topic")
+	metricLogEnd      = gaugeOfMany("hawser_topic_records_end", "Sum of the high watermarks of a topic's partitions. Absent while one of them is offline.", "topic")
+	metricConns       = desc("hawser_kafka_connections", "Open connections of Kafka clients.")
+	metricRequests    = desc("hawser_kafka_requests_total", "Requests of Kafka clients.", "api")
+	metricBusy        = desc("hawser_kafka_request_seconds_total", "Total duration of requests in seconds, including wait times.", "api")
+	metricThrottle    = desc("hawser_kafka_throttle_seconds_total", "Total throttle time in seconds that clients got from their quotas.", "api")
+	metricSyncs       = desc("hawser_log_sync_seconds", "Duration of syncs of a partition log to disk.")
+	metricStalled     = desc("hawser_log_stalled_seconds", "For how long clients have waited while nothing became durable. 0 until the broker refuses records.")
+	metricEvents      = desc("hawser_events_total", "Events, by the name that the log and the console show.", "event")
+	metricBuild       = desc("hawser_build_info", "Always 1. The label contains the version.", "version")
+	metricProduce     = desc("hawser_kafka_produce_seconds", "Duration of produce requests, including the wait for the sync to disk.")
+	metricFetch       = desc("hawser_kafka_fetch_seconds", "Duration of fetch requests, including the wait for records.")
+	metricCertEnd     = desc("hawser_certificate_end_seconds", "Expiry time of a certificate that this broker uses, in Unix time.", "of")
+	metricBytes       = desc("hawser_kafka_bytes_total", "Bytes of requests (in) and responses (out).", "direction")
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
@@ -165,7 +169,7 @@ func describe(out chan<- *prometheus.Desc, all ...*prometheus.Desc) {
 func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	describe(out, metricUp, metricRestore, metricTopics, metricPartitions, metricUnsynced,
 		metricConns, metricRequests, metricBusy, metricThrottle, metricBytes, metricProduce, metricFetch, metricSyncs, metricEvents,
-		metricBuild, metricCertEnd, metricDiskSize, metricDiskFree, metricStalled)
+		metricBuild, metricCertEnd, metricDiskSize, metricDiskFree, metricStalled, metricBufferLimit, metricBuffer, metricBufferHeld, metricBufferFull)
 }
 
 // Collect implements prometheus.Collector.
@@ -175,6 +179,13 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	}
 	gauge(metricUp, time.Since(c.env.Started).Seconds())
 	gauge(metricUnsynced, float64(c.env.Partitions.UnsyncedBytes()))
+	buffers := c.env.Partitions.BufferUse()
+	if buffers.Limit >= 0 {
+		gauge(metricBufferLimit, float64(buffers.Limit))
+	}
+	gauge(metricBuffer, float64(buffers.Bytes))
+	gauge(metricBufferHeld, float64(buffers.Held))
+	gauge(metricBufferFull, float64(buffers.Waiting))
 	gauge(metricStalled, c.env.Partitions.StalledFor().Seconds())
 	if total, usable := c.env.Space(); total > 0 {
 		gauge(metricDiskSize, float64(total))

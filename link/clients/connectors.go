@@ -24,10 +24,10 @@ var ConnectorsQuery = leaders.Query[*local.Broker, leaders.None, []string]{Name:
 	Here: func(ctx context.Context, _ *local.Broker, led []leaders.Led, _ leaders.None) ([][]string, error) {
 		return leaders.Each(led, func(l leaders.Led) []string {
 			at := l.Offsets()
-			if l.Err() != nil || ctx.Err() != nil || at.LogStart >= at.HighWatermark {
+			if l.Err() != nil || ctx.Err() != nil || at.BufferStart() >= at.HighWatermark {
 				return nil
 			}
-			batches, _ := l.Batches(max(at.LogStart, at.HighWatermark-connectorOffsets)) // the check reports a partition that cannot be read
+			batches, _ := l.Batches(max(at.BufferStart(), at.HighWatermark-connectorOffsets)) // the check reports a partition that cannot be read
 			return connectorsIn(batches)
 		}), nil
 	}}

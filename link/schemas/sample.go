@@ -33,14 +33,14 @@ var SampleQuery = leaders.Query[*local.Broker, leaders.None, []merge.Sighting]{N
 		return leaders.Each(led, func(l leaders.Led) []merge.Sighting {
 			log, readable := l.MirrorPartition.(reader)
 			at := l.Offsets()
-			if !readable || at.LogStart >= at.HighWatermark || taken[l.ID.Topic] >= partitionsMax || ctx.Err() != nil {
+			if !readable || at.BufferStart() >= at.HighWatermark || taken[l.ID.Topic] >= partitionsMax || ctx.Err() != nil {
 				return nil
 			}
 			taken[l.ID.Topic]++
 			// The two ends are judged apart, because a topic can have begun without a registry.
-			list := sampleAt(log, max(at.LogStart, at.HighWatermark-recordsMax))
-			if at.HighWatermark-at.LogStart > recordsMax {
-				list = append(list, sampleAt(log, at.LogStart)...)
+			list := sampleAt(log, max(at.BufferStart(), at.HighWatermark-recordsMax))
+			if at.HighWatermark-at.BufferStart() > recordsMax {
+				list = append(list, sampleAt(log, at.BufferStart())...)
 			}
 			return list
 		}), nil

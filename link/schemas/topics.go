@@ -27,9 +27,9 @@ var LogQuery = leaders.Query[*local.Broker, leaders.None, merge.Log]{Name: "sche
 	Here: func(ctx context.Context, _ *local.Broker, led []leaders.Led, _ leaders.None) ([]merge.Log, error) {
 		return leaders.Each(led, func(l leaders.Led) (found merge.Log) {
 			log, readable := l.MirrorPartition.(reader)
-			if at := l.Offsets(); readable && at.LogStart < at.HighWatermark && ctx.Err() == nil {
-				readSome(log, max(at.LogStart, at.HighWatermark-recordsMax), found.Add)
-				readSome(log, at.LogStart, found.Add)
+			if at := l.Offsets(); readable && at.BufferStart() < at.HighWatermark && ctx.Err() == nil {
+				readSome(log, max(at.BufferStart(), at.HighWatermark-recordsMax), found.Add)
+				readSome(log, at.BufferStart(), found.Add)
 			}
 			return found
 		}), nil

@@ -20,6 +20,7 @@ const (
 
 var (
 	_ store.Roomer     = (*Store)(nil)
+	_ store.Spacer     = (*Store)(nil)
 	_ store.Reserver   = (*Store)(nil)
 	_ store.Filer      = (*Store)(nil)
 	_ store.CopyRoomer = (*Dir)(nil)
@@ -69,6 +70,12 @@ func (s *Store) Room(n int64) error {
 	}
 	s.room.Store(min(free-kept-n, roomAsked))
 	return nil
+}
+
+// FreeBytes implements store.Spacer.
+func (s *Store) FreeBytes() (bytes int64, isKnown bool) {
+	total, free, err := s.space(s.root)
+	return max(free-min(roomKept, total/8), 0), err == nil
 }
 
 // RoomForCopy grants half of the reserved space too. If the free space is unknown, the write itself will show whether it fits.

@@ -19,6 +19,7 @@ import (
 	"github.com/hawserio/hawser/link/state/compare"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 )
 
 const (
@@ -163,8 +164,8 @@ func (j *verifying) bounds(ctx context.Context) (from, to kafka.Offset, err erro
 		return 0, 0, fmt.Errorf("ask the source for its offsets: %w", err)
 	}
 	j.ranges[compare.Source] = meta.OffsetRange{From: start, To: j.sourceEnd}
-	j.ranges[compare.Mirror] = meta.OffsetRange{From: at.LogStart, To: at.HighWatermark}
-	from = max(start, j.part.Offsets().LogStart)
+	j.ranges[compare.Mirror] = meta.OffsetRange{From: at.BufferStart(), To: at.HighWatermark}
+	from = max(start, j.part.Offsets().BufferStart())
 	j.to = max(from, min(j.sourceEnd, j.mirrored()))
 	return from, j.to, nil
 }
@@ -193,8 +194,8 @@ func (j *verifying) extend(ctx context.Context) error {
 // feed reads the side that the comparison needs next, and adds its batches.
 func (j *verifying) feed(ctx context.Context, side compare.Side, at kafka.Offset) error {
 	read, err := j.batches(ctx, side, at)
-	gone := kafka.CodeOf(err) == kafka.OffsetOutOfRange
-	switch start := j.part.Offsets().LogStart; {
+	gone := kafka.CodeOf(err) == kafka.OffsetOutOfRange || errors.Is(err, partition.ErrFreed)
+	switch start := j.part.Offsets().BufferStart(); {
 	case gone && side == compare.Source:
 		return j.jump(ctx, at)
 	case gone && start > at:

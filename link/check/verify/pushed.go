@@ -17,9 +17,12 @@ type Pushed func(ctx context.Context, id kafka.PartitionID, connected func(*sour
 type Pair func(ctx context.Context, id kafka.PartitionID, show func(compare.Verified)) (compare.Verified, error)
 
 // ComparesKafkas reports whether a mirror topic is verified on both Kafkas of a pair. Between a failover and the reversal, there is no standby, so
-// each link then compares hawser's copy with its own Kafka. rec can be nil.
+// each link then compares hawser's copy with its own Kafka. A move reads both Kafkas if hawser has freed records. rec can be nil.
 func ComparesKafkas(img *meta.Image, rec *meta.Mirror) bool {
-	return rec != nil && stored.IsPair(img.Links[rec.Link]) && stored.NewMirror(rec, nil).State.Follows()
+	if rec == nil || !stored.NewMirror(rec, nil).State.Follows() {
+		return false
+	}
+	return stored.IsPair(img.Links[rec.Link]) || stored.HasFreed(img, rec.Topic)
 }
 
 func (compareRecords Pushed) run(ctx context.Context, id kafka.PartitionID, connected func(*source.Contact)) Part {

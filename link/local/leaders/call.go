@@ -152,7 +152,8 @@ func Methods() []Method[*local.Broker] {
 	return []Method[*local.Broker]{statesQuery, epochsQuery, historyQuery, tailQuery, copyTailQuery, openCall, beginQuery, roleQuery, dropCopyCall,
 		informCall, clampCall, clampManyCall, committedCall, committedByCall, undecidedCall, commitCall, transactionsCall, abortCall,
 		positionsCall, setPositionsCall, rewindQuery, sharesCall, syncSharesCall, clampSharesCall, setSharesCall, topologiesCall,
-		passedGapQuery, peakRateQuery, dismissCall, inUseCall, usesCall, shareUsesCall, rebaseSharesCall, skipQuery, seedQuery}
+		passedGapQuery, peakRateQuery, dismissCall, inUseCall, usesCall, shareUsesCall, rebaseSharesCall, skipQuery, seedQuery,
+		keepWholeQuery, freedFromQuery}
 }
 
 const (

@@ -20,6 +20,7 @@ type State struct {
 	Generation         int64
 	LastEpoch          kafka.LeaderEpoch    `json:",omitempty"` // of its records
 	Offline            string               `json:",omitempty"` // why it is
+	IsFull             bool                 `json:",omitempty"` // it is a buffer without room
 	Damaged            bool                 `json:",omitempty"`
 	Transactions       []partition.Producer `json:",omitempty"` // producers with an open transaction; only from StatesWithTransactions
 	Transactional      bool                 `json:",omitempty"` // a producer that it knows has written transactions; as Transactions
@@ -32,7 +33,7 @@ var statesQuery = Query[*local.Broker, bool, State]{"partitions.states",
 
 func stateOf(part local.MirrorPartition, transactions bool) State {
 	at := part.Offsets()
-	s := State{Start: at.LogStart, Synced: at.HighWatermark, End: at.LogEnd, Role: at.Role, Generation: at.Generation}
+	s := State{Start: at.LogStart, Synced: at.HighWatermark, End: at.LogEnd, Role: at.Role, Generation: at.Generation, IsFull: at.Buffer.IsFull}
 	if err := part.Err(); err != nil {
 		s.Offline, s.Damaged = err.Error(), errors.Is(err, partition.ErrDamaged)
 	} else if epochs := part.Epochs(); len(epochs) > 0 {

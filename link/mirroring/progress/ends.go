@@ -222,6 +222,7 @@ func (f *Partitions) askLoop(ctx context.Context) {
 		// If the source does not respond, the ends stay unknown. The link's own check says why.
 		img := f.broker.Metadata.Image()
 		f.askEnds(asked, stored.WithHidden(img, f.id, stored.Mirrors(img, f.id)), f.broker.Now().Add(-askEvery))
+		f.askOutcomes(asked)
 		cancel()
 	}
 }

@@ -25,7 +25,7 @@ func (f *Partitions) Site() (*local.Broker, kafka.TopicID) { return f.broker, f.
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Partitions] {
 	return []leaders.Method[*Partitions]{progressQuery, compareQuery, compareAllQuery, writtenQuery, endsQuery, haltQuery, entriesCall, inquireCall,
-		refusedQuery, startsQuery}
+		refusedQuery, startsQuery, refillQuery}
 }
 
 // progress is how far the fetcher of a partition is.

@@ -103,7 +103,7 @@ func (c *Runner) lacksKept(m stored.Mirror, one pair) bool {
 // that they have different histories.
 func (c *Runner) compare(ctx context.Context, m stored.Mirror, one pair) {
 	ours, theirs := one.mirror.Offsets(), one.copy.Offsets()
-	from, to := max(ours.LogStart, theirs.LogStart), min(ours.HighWatermark, theirs.HighWatermark)
+	from, to := max(ours.BufferStart(), theirs.LogStart), min(ours.HighWatermark, theirs.HighWatermark)
 	work := compare.New(compare.Spec{From: from, To: max(from, to), Compacted: true, Alone: compare.Counted})
 	for ctx.Err() == nil {
 		side, at, done := work.Next()

@@ -88,7 +88,7 @@ func (c *Runner) open(ctx context.Context, m stored.Mirror, one *pair) error {
 			}
 		}
 		if m.Rec.Seam == nil || m.Rec.Recopy.Damaged {
-			start = max(start, one.mirror.Offsets().LogStart)
+			start = max(start, one.mirror.Offsets().BufferStart())
 		}
 		if start > 0 {
 			if err := made.BecomeMirror(ctx, start); err != nil {

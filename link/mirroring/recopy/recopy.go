@@ -103,7 +103,13 @@ func (c *Runner) Look(ctx context.Context) (busy bool) {
 			Begun: m.Rec.Recopy != nil, Allowed: allowed || stored.NeedsHistory(m.Rec), Damaged: c.damaged(m),
 			Repairs: m.Rec.Recopy != nil && m.Rec.Recopy.Damaged}
 		f.Paused = f.Paused || !f.Damaged && !f.Repairs && c.broker.Metadata.Image().Restore.Keeps(c.broker.Now)
-		switch fetchplan.Recopy(f) {
+		step := fetchplan.Recopy(f)
+		wantsWhole := (step == fetchplan.RecopyBegin || step == fetchplan.RecopyContinue) && !f.Damaged && !f.Repairs
+		if wantsWhole && c.outgrows(ctx, m) {
+			c.doWithoutCopy(ctx, m)
+			continue
+		}
+		switch step {
 		case fetchplan.RecopyBegin:
 			if f.Damaged || c.decides(m) {
 				c.begin(ctx, m, !f.Warned || !f.Allowed)

@@ -316,7 +316,11 @@ func (r *assessor) reassess(ctx context.Context, target source.Target, jobs []*j
 		case a.plan.Method != j.method():
 			r.failed(ctx, j, errcode.Invalid("Records were written to the topic while the failback began. Run the command again."))
 		default:
-			found[j] = a
+			if why := r.awaitFreed(ctx, a, false); why.Blocks() {
+				r.failed(ctx, j, errcode.New(mirror.LagNotZero, why.Reason))
+			} else {
+				found[j] = a
+			}
 		}
 	}
 	return found, nil

@@ -134,6 +134,14 @@ func (e *execution) chooseCandidates(ctx context.Context, target source.Target, 
 			outcomes[i].refuse(why)
 			continue
 		}
+		if why := e.awaitFreed(ctx, a, e.cmd.ValidateOnly); why.Blocks() {
+			outcomes[i].refuse(why)
+			continue
+		}
+		if a.lacksFreed() {
+			a.rec.Warnings = withNew(a.rec.Warnings, []string{lacksHistory})
+			outcomes[i].warn(lacksHistory)
+		}
 		if tears.Blocks() { // the operator has accepted a difference, but may have meant another one
 			outcomes[i].Warnings = append(outcomes[i].Warnings, "This failback tears transactions. "+tears.Reason)
 		}

@@ -195,8 +195,9 @@ func (r *copier) round(ctx context.Context, target source.Target, jobs []*job, t
 			}
 			all = all && test(one, before[p])
 		}
-		j.live.followed = err == nil && found.Every(j.topic, func(one writer.Progress) bool { return one.Followed })
-		if now.Sub(j.live.storedAt) >= storeEvery && !slices.Equal(progressOf(j), j.Parts) {
+		j.live.followed = err == nil && found.Every(j.topic, func(one writer.Progress) bool { return one.Followed && !one.Buffer.IsCrowded })
+		needsRoom := !found.Every(j.topic, func(one writer.Progress) bool { return !one.Buffer.IsCrowded }) // only stored offsets free records
+		if (needsRoom || now.Sub(j.live.storedAt) >= storeEvery) && !slices.Equal(progressOf(j), j.Parts) {
 			due = append(due, j)
 			j.live.storedAt = now
 		}

@@ -104,6 +104,8 @@ func (r *Runner) keepsName(ctx context.Context, img *meta.Image, a stored.Aside,
 		return false
 	case !mayReturn:
 		return true
+	case !a.Owed(img) && len(leaders.Full(ctx, r.broker, successor)) > 0: // the repaired records cannot be mirrored before the name is free
+		return true
 	case a.Cause == meta.CauseLostEnd: // nobody has meant to delete anything, so a repair or 'link follow' decides
 		return false
 	}
@@ -111,7 +113,7 @@ func (r *Runner) keepsName(ctx context.Context, img *meta.Image, a stored.Aside,
 	if err != nil || !states.Complete(successor.Topic) || states.Every(successor.Topic, func(s leaders.State) bool { return s.End == s.Start }) {
 		return false
 	}
-	return len(r.link.CaughtUpOnceOver(ctx, a.Link, []stored.Mirror{successor})) > 0
+	return len(r.mirroredOrFull(ctx, a.Link, successor)) > 0
 }
 
 // namesInUse returns the topics of a standby whose deletion waits, or is being carried out. No other push can begin there.
@@ -135,7 +137,7 @@ func (r *Runner) addSuccessors(img *meta.Image, s *moveplan.TargetState) {
 		return
 	}
 	for _, a := range stored.WaitingOnStandby(img, move.ID) {
-		if _, exists := r.successorOf(img, a); exists && (a.Owed(img) || len(a.Awaited) > 0) {
+		if _, exists := r.successorOf(img, a); exists && (a.Owed(img) || len(a.Awaited) > 0 || a.OnlyOnKafka) {
 			text := fmt.Sprintf("The standby keeps the topic as it was before the loss, so it does not get the present one. Repair the loss, or "+
 				"give the old records up with '%s'.", shellword.Command("hawser link follow", move.Name, "--topics", a.Name))
 			s.Topics[a.Name] = moveplan.TargetCopy{Stopped: true, Problem: mirror.Problem{Code: string(mirror.TargetDiffers), Text: text}}

@@ -43,7 +43,7 @@ func (a *assessment) applyFill(m *meta.PushDetails) {
 		m.Fill = nil
 		return
 	}
-	m.Fill = &meta.PushFill{Step: string(pushplan.FillPlanned), Saves: m.Fill.Saves}
+	m.Fill = &meta.PushFill{Step: string(pushplan.FillPlanned), Saves: m.Fill.Saves, Rises: a.beginsEarly()}
 	for _, s := range a.facts.Parts {
 		m.Fill.Parts = append(m.Fill.Parts, meta.FillPart(s.Fill))
 	}
@@ -52,7 +52,7 @@ func (a *assessment) applyFill(m *meta.PushDetails) {
 // changeFill replaces the fill of a record by a changed copy.
 func changeFill(rec *meta.Push, change func(*meta.PushFill)) {
 	if fill := rec.Merged().Fill; fill != nil {
-		next := &meta.PushFill{Step: fill.Step, Parts: slices.Clone(fill.Parts), Saves: fill.Saves}
+		next := &meta.PushFill{Step: fill.Step, Parts: slices.Clone(fill.Parts), Saves: fill.Saves, Rises: fill.Rises}
 		change(next)
 		rec.ChangeMerge(func(m *meta.PushDetails) { m.Fill = next })
 	}
@@ -136,7 +136,10 @@ func (r *filler) fill(ctx context.Context, target source.Target, jobs []*job) er
 			done = append(done, j)
 		}
 	}
-	done, err := r.checkRolls(ctx, target, done)
+	done, err := r.raiseFills(ctx, done)
+	if err == nil {
+		done, err = r.checkRolls(ctx, target, done)
+	}
 	if err != nil {
 		return err
 	}

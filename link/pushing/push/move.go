@@ -9,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -173,10 +174,21 @@ func (r *Runner) unpushed(ctx context.Context, img *meta.Image, move *meta.Link)
 	}
 	// Compaction leaves holes in a table. Only the holes that are here when its push begins can get fillers, which are much faster than markers.
 	// So a table waits until it was mirrored whole.
-	if len(tables) > 0 {
-		list = append(list, r.link.CaughtUpOnceOver(ctx, move.ID, tables)...)
+	return append(list, r.mirroredOrFull(ctx, move.ID, tables...)...)
+}
+
+// mirroredOrFull returns the topics that have had all records of their source, or whose buffers take no more before they are pushed.
+func (r *Runner) mirroredOrFull(ctx context.Context, link kafka.TopicID, mirrors ...stored.Mirror) []stored.Mirror {
+	if len(mirrors) == 0 {
+		return nil
 	}
-	return list
+	mirrored := r.link.CaughtUpOnceOver(ctx, link, mirrors)
+	isMirrored := map[kafka.TopicID]bool{}
+	for _, m := range mirrored {
+		isMirrored[m.Topic.ID] = true
+	}
+	others := slices.DeleteFunc(slices.Clone(mirrors), func(m stored.Mirror) bool { return isMirrored[m.Topic.ID] })
+	return append(mirrored, leaders.Full(ctx, r.broker, others...)...)
 }
 
 // isStarting reports whether a new mirror topic does not know its log starts yet, or is about to stop.

@@ -181,7 +181,10 @@ func (r *Runner) addFindings(img *meta.Image, topic string, c *moveplan.TargetCo
 	c.Problem, c.KeepsUp = cmp.Or(c.Problem, j.blocker(img), unreadKept(img, m, rec)), c.KeepsUp && j.isInspected(m)
 	if stored.MayLackDeletions(m) {
 		text := "It may have missed tombstones, so it cannot move before hawser has mirrored it again. To move it as it is, fail it over."
-		if stored.PolicyOf(rec).Final {
+		if stored.HasFreed(img, m.Topic) {
+			text = cannotOpen(rec) + "it may have missed tombstones, and is too large for a second copy on hawser. Delete the topic on the target. " +
+				"Hawser then copies it again, and meanwhile only the source has it."
+		} else if stored.PolicyOf(rec).Final {
 			text = cannotOpen(rec) + "it may have missed tombstones, so hawser first mirrors it again."
 		}
 		c.Problem = cmp.Or(c.Problem, mirror.Problem{Code: string(mirror.DeletionsMissed), Text: text})

@@ -195,8 +195,8 @@ func ownFrom(one writer.Match, p int32, m *meta.Mirror, entry *meta.StandbyCopy)
 	switch {
 	case one.MissedTombstone && entry.Seam.SourceID == m.SourceTopicID: // the live Kafka had the older records too, until it compacted them
 		return min(max(one.OwnFrom, stored.SeamEnd(&entry.Seam, p)), one.Target.End)
-	case one.OwnFrom < stored.SeamEnd(m.Seam, p): // the logs differ where they were thought to be equal, and nothing older was compared
-		return one.Target.Start
+	case one.OwnFrom < stored.SeamEnd(m.Seam, p), one.HasFreed && one.OwnFrom <= one.Start:
+		return one.Target.Start // the logs differ where they were thought to be equal, and nothing older was compared
 	}
 	return one.OwnFrom
 }

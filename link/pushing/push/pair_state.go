@@ -33,6 +33,10 @@ func (r *Runner) standingOf(img *meta.Image, infos []Info) *moveplan.Standing {
 		for _, one := range last.LeftOut {
 			s.LeftOut = append(s.LeftOut, one.String())
 		}
+		for _, one := range last.Starved {
+			s.LeftOut = append(s.LeftOut, one.String())
+		}
+		s.LeftOut = slices.Compact(slices.Sorted(slices.Values(s.LeftOut)))
 		for _, one := range slices.Backward(last.Behind) {
 			lagging[one.Topic] = one.TopicPartition
 		}

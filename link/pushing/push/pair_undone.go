@@ -24,6 +24,9 @@ const healAfter = 5 * time.Minute
 // the check sees their loss: lacking has its topics.
 func (r *Runner) hasLostHistory(ctx context.Context, img *meta.Image, j *job, lacking []string) bool {
 	m, now := img.Mirrors[j.Topic], r.broker.Now()
+	if stored.HasFreed(img, j.Topic) { // the topic would have no copy for hours, so the operator decides
+		return false
+	}
 	lacks := m.Seam != nil && slices.Contains(lacking, j.topic.Name) || slices.ContainsFunc(j.differences(), func(d difference) bool { return d.ofHistory })
 	if !lacks || writer.Acknowledged(img, j.Push, moveplan.RecordsNotCopied) || stored.HasUndone(m, stored.UndonePurge, now) {
 		j.live.lacksHistorySince = time.Time{}

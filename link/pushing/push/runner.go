@@ -55,6 +55,8 @@ type Link interface {
 	LaggingOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
 	// CaughtUpOnceOver returns those mirror topics of another link that have had all records of their sources.
 	CaughtUpOnceOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) []stored.Mirror
+	// RefillOver has a mirror topic of another link fetch its freed records again, from an offset of each partition on.
+	RefillOver(ctx context.Context, m stored.Mirror, from []kafka.Offset) error
 	// CompleteAtOver returns when the mirror topics of another link have last had all records of their sources. It lacks those that never have.
 	CompleteAtOver(ctx context.Context, link kafka.TopicID, mirrors []stored.Mirror) map[kafka.TopicID]time.Time
 	// Heard is that of carry.Link.

@@ -70,8 +70,9 @@ func (r *round) checkDeletedKeys() (stale staleKeys, done bool, err error) {
 // findDeletedKeys goes on with that comparison, up to the pushed records.
 func (r *round) findDeletedKeys(d *deletedKeys) (stale staleKeys, done bool, _ error) {
 	kept, end := r.bounds.Start, r.Pushed.Target
-	start := r.log.Offsets().LogStart
-	if r.retention().Deletes() || stored.IsSeamStart(r.leader.Broker.Metadata.Image().Mirrors[r.rec.Topic], r.partition, start) {
+	at := r.log.Offsets()
+	start := at.BufferStart()
+	if r.retention().Deletes() || at.FreedTo > 0 || stored.IsSeamStart(r.leader.Broker.Metadata.Image().Mirrors[r.rec.Topic], r.partition, start) {
 		kept = max(kept, start)
 	}
 	from := min(max(d.next, kept), end)

@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"context"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -36,10 +37,19 @@ func (t table) unfilled(part pushplan.FillPart) pushplan.HoleCount {
 }
 
 // planFill chooses up to where a partition gets fillers: where the timestamps of its last batches are first reached.
-func (t table) planFill() (best pushplan.FillPart, _ error) {
+func (t table) planFill() (pushplan.FillPart, error) {
+	best, isGood, err := t.planByLastBatches()
+	if err != nil || isGood {
+		return best, err
+	}
+	return t.extend(best)
+}
+
+// planByLastBatches also reports whether only a few holes follow the fillers.
+func (t table) planByLastBatches() (best pushplan.FillPart, isGood bool, _ error) {
 	last, err := t.lastTimes()
 	if err != nil {
-		return best, err
+		return best, false, err
 	}
 	for i := range last {
 		last[i] = min(last[i], t.CleanableMs)
@@ -48,17 +58,17 @@ func (t table) planFill() (best pushplan.FillPart, _ error) {
 	for _, ms := range slices.Compact(last) {
 		part, err := t.fillBefore(pushplan.FillEnd{Ms: ms})
 		if err != nil {
-			return best, err
+			return best, false, err
 		}
 		if part.To <= best.To {
 			continue
 		}
 		best = part
 		if t.unfilled(best).Empty <= fewMarkers {
-			return best, nil
+			return best, true, nil
 		}
 	}
-	return t.extend(best)
+	return best, false, nil
 }
 
 // lastTimes returns the timestamps of the last batches.
@@ -158,4 +168,36 @@ func (r *round) findSpare() (err error) {
 		r.Spare, err = nextRoll(ours(r.ctx, r.log, r.filled.Rolled, r.log.Offsets().LastStable), r.filled.Ms)
 	}
 	return err
+}
+
+// mayRaiseFill reports whether the fillers of the push can still get a later end (rule U6).
+func (r *round) mayRaiseFill() bool {
+	return stored.FillStep(r.rec) == pushplan.Filling && r.rec.Merge.Fill.Rises
+}
+
+// findLaterFill proposes such an end, once the writer has compared all up to the present one. No earlier record is as new as the present end, so
+// the freed ones need not be read for an end that is at least as new.
+func (r *round) findLaterFill() error {
+	if !r.mayRaiseFill() {
+		return nil
+	}
+	at := r.log.Offsets()
+	later, _, err := tableOf(r.ctx, r.log, max(r.filled.To, at.BufferStart()), r.leader.fillLimits(r.rec.Topic)).planByLastBatches()
+	if err != nil {
+		return err
+	}
+	r.LaterFill, r.FillSearchedTo = pushplan.FillPart{}, at.HighWatermark
+	if later.To > r.filled.To && later.Ms >= r.filled.Ms && !r.filled.Ahead {
+		r.LaterFill = later
+	}
+	return nil
+}
+
+// tableOf returns a partition of this cluster from an offset on.
+func tableOf(ctx context.Context, l log, from kafka.Offset, limits pushplan.FillLimits) table {
+	stable := l.Offsets().LastStable
+	return table{Range: ours(ctx, l, from, stable), FillLimits: limits, search: func(ms int64) (kafka.Offset, error) {
+		found, err := l.SearchBelow(ms, stable)
+		return found.Offset, err
+	}}
 }

@@ -185,7 +185,7 @@ func (r *round) fillTo(j *joined, end kafka.Offset) (done bool, _ error) {
 	}
 	for more := true; more && r.Pushed.Local < end; more = !r.enough() {
 		if r.lastMs == nil {
-			ms, err := r.fillerTime(r.log.Offsets().LogStart)
+			ms, err := r.fillerTime(r.log.Offsets().BufferStart())
 			if err != nil {
 				return false, err
 			}

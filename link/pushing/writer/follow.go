@@ -126,7 +126,6 @@ func (f *follower) changed() map[kafka.PartitionID]bool {
 
 // await has a partition followed when it has committed records from an offset on. at is its state a moment ago.
 func (f *follower) await(p *partition.Partition, at partition.Offsets, from kafka.Offset) {
-	at.Size = 0 // an alarm does not look at it
 	if from >= at.LastStable && p.SetAlarm(f.alarm, at) {
 		return
 	}

@@ -44,7 +44,7 @@ func (r *round) findLacking() (none lacking, done bool, _ error) {
 	}
 	shared, done, err := r.sharedStart()
 	at, keeps, h := r.log.Offsets(), r.retention(), &r.history
-	if !done || shared.Local <= at.LogStart || plant.On("missing-history-unseen") {
+	if !done || shared.Local <= at.BufferStart() || plant.On("missing-history-unseen") {
 		return none, done, err
 	}
 	of := historyRange{r.log.Entry().Home, min(shared.Local, at.LastStable), configplan.Compacts(keeps.Policy)}
@@ -53,7 +53,7 @@ func (r *round) findLacking() (none lacking, done bool, _ error) {
 		*h = history{}
 		return none, err == nil, err
 	}
-	if h.of != of || kept < h.from {
+	if h.of != of || kept < h.from || h.next < at.FreedTo {
 		*h = history{of: of, from: kept, next: kept, values: map[uint64]kafka.Offset{}}
 	}
 	if done, err := r.readHistory(at.LastStable); !done {
@@ -73,7 +73,7 @@ func (r *round) findLacking() (none lacking, done bool, _ error) {
 
 // keptFrom returns the first committed record below an offset that is too young for the retention, or NoOffset.
 func (r *round) keptFrom(keeps moveplan.Retention, below kafka.Offset) (kafka.Offset, error) {
-	from := r.log.Offsets().LogStart
+	from := r.log.Offsets().BufferStart()
 	if now := r.leader.Broker.Now().UnixMilli(); keeps.Ms >= 0 && keeps.Ms < now {
 		young, err := r.log.SearchBelow(now-keeps.Ms, below)
 		if err != nil || young.Offset == kafka.NoOffset {

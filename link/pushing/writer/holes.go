@@ -32,12 +32,13 @@ func (s *surveyor) countHoles(limits func() pushplan.FillLimits, enough func() b
 	if !s.Compacted || f.Empty == 0 {
 		return nil
 	}
-	t := table{Range: ours(s.ctx, s.log, at.LogStart, at.LastStable), FillLimits: limits(), enough: enough}
-	t.search = func(ms int64) (kafka.Offset, error) {
-		found, err := s.log.SearchBelow(ms, at.LastStable)
-		return found.Offset, err
+	t := tableOf(s.ctx, s.log, at.BufferStart(), limits())
+	t.enough = enough
+	if f.IsFull { // a later end follows, and must be newer than all records before this one
+		f.Fill, _, err = t.planByLastBatches()
+	} else {
+		f.Fill, err = t.planFill()
 	}
-	f.Fill, err = t.planFill()
 	f.Unfilled = t.unfilled(f.Fill)
 	return err
 }

@@ -34,7 +34,7 @@ var AbortedQuery = leaders.Query[*Leader, leaders.None, kafka.Offset]{Name: "pus
 				return kafka.NoOffset
 			}
 			s := surveyor{ctx: ctx, log: l}
-			s.found.Start, s.found.Stop = l.Offsets().LogStart, l.Entry().Stop.Offset
+			s.found.Start, s.found.Stop = l.Offsets().BufferStart(), l.Entry().Stop.Offset
 			first, err := s.firstAborted()
 			if err != nil {
 				return kafka.NoOffset

@@ -38,7 +38,7 @@ var LargestQuery = leaders.Query[*Leader, LargestAsked, Measured]{Name: "push.la
 				return nil, errcode.Local(err)
 			}
 			m.Done = true
-			err = ours(ctx, log, m.Next, log.Offsets().LastStable).Batches(func(b batch.Batch) (bool, error) {
+			err = ours(ctx, log, max(m.Next, log.Offsets().FreedTo), log.Offsets().LastStable).Batches(func(b batch.Batch) (bool, error) {
 				runs, err := b.Runs(0, in.Limit, plainMax)
 				for _, run := range runs {
 					if len(run) > in.Limit {

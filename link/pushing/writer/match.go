@@ -32,6 +32,7 @@ type Match struct {
 	Done        bool
 	Target      pushplan.Bounds
 	Start       kafka.Offset // of this cluster
+	HasFreed    bool         `json:",omitempty"` // so the older records were compared before
 	Next        kafka.Offset // the records below it were compared
 	Truncations int64
 	// Equal says that both have a record in common, and Some that the target has any.
@@ -126,7 +127,7 @@ func (r *matchRound) run(ctx context.Context, part leaders.Led, open dial, login
 	}
 	f, entry := &r.found, own.Entry()
 	f.Truncations, f.Done = entry.Truncations, part.ID.Partition >= r.Target.Partitions
-	f.Start = own.Offsets().LogStart
+	f.Start, f.HasFreed = own.Offsets().BufferStart(), own.Offsets().FreedTo > 0
 	if f.Done {
 		return nil
 	}
@@ -162,8 +163,9 @@ func (r *matchRound) run(ctx context.Context, part leaders.Led, open dial, login
 
 func (r *matchRound) compare(ctx context.Context, own log, remote source.Partition) (err error) {
 	f, p, at := &r.found, &r.prefix, own.Offsets()
-	if r.SkipsHistory {
-		from := at.LogStart
+	start, skipsHistory := at.BufferStart(), r.SkipsHistory || f.HasFreed
+	if skipsHistory {
+		from := start
 		if r.OfStandby && wasPurged(own, from) { // the one record before the seam
 			from++
 		}
@@ -175,7 +177,7 @@ func (r *matchRound) compare(ctx context.Context, own log, remote source.Partiti
 	if !r.isDone {
 		var unread error
 		end := max(min(f.Target.End, at.LastStable), f.Target.Start)
-		r.isDone, err = p.Continue(compare.Logs{Ours: ours(ctx, own, at.LogStart, at.LastStable), IsFiller: looksLikeFiller, Enough: r.enough,
+		r.isDone, err = p.Continue(compare.Logs{Ours: ours(ctx, own, start, at.LastStable), IsFiller: looksLikeFiller, Enough: r.enough,
 			Theirs: theirs(remote, f.Target.Start, f.Target.Start, end), IsKept: r.isKept(own, &unread)})
 		if r.isDone && p.Flaw == 0 && r.own.To > 0 {
 			unread = r.describeOwn(ctx, own, remote)
@@ -186,7 +188,7 @@ func (r *matchRound) compare(ctx context.Context, own log, remote source.Partiti
 		}
 	}
 	f.Own = r.own
-	isOvertaken := p.Flaw != 0 && p.At >= at.LogStart && p.At < own.Offsets().LogStart
+	isOvertaken := p.Flaw != 0 && p.At >= start && p.At < own.Offsets().BufferStart()
 	f.Done, f.Next, f.Equal, f.Some = r.isDone && !isOvertaken, max(p.Next, f.Target.Start), p.Records > 0, p.Some
 	switch {
 	case p.Flaw != 0:
@@ -196,8 +198,8 @@ func (r *matchRound) compare(ctx context.Context, own log, remote source.Partiti
 		}
 		if p.Table { // its flaws are not found in the order of their offsets
 			f.OwnFrom = f.Target.Start
-			if r.SkipsHistory {
-				f.OwnFrom = min(p.At, at.LogStart+1)
+			if skipsHistory {
+				f.OwnFrom = min(p.At, start+1)
 			}
 		}
 		*p, r.isDone = compare.Prefix{Table: p.Table}, false // retention, the cleaner or a new record can remove the flaw
@@ -244,7 +246,7 @@ func (s *surveyor) checkMatched() error {
 	v := s.both(min(max(matched.Local-checkedBelow, f.Start, f.Target.Start), f.Target.Stable), f.Target.Stable)
 	kept := keptIn(s.OnlyOnSource, s.OnlyOnTarget, s.partition)
 	v.Accept = func(kind compare.Mismatch, at kafka.Offset) bool {
-		start := s.log.Offsets().LogStart
+		start := s.log.Offsets().BufferStart()
 		isSkipped := s.OfStandby && at == start && wasPurged(s.log, at) // as in compare
 		return s.Compacted || at < start || isSkipped || kept.explains(kind, at)
 	}

@@ -27,7 +27,7 @@ type OwnRecords struct {
 
 // isMarked reports whether the source has one of hawser's markers at an offset.
 func isMarked(own log, at kafka.Offset) (bool, error) {
-	if now := own.Offsets(); at < now.LogStart || at >= now.LogEnd {
+	if now := own.Offsets(); at < now.BufferStart() || at >= now.LogEnd {
 		return false, nil
 	}
 	header, err := own.HeaderAt(at)

@@ -211,6 +211,11 @@ func (p *Progress) noteOffsets(at partition.Offsets) {
 	p.Stable = at.LastStable
 	p.End = at.LogEnd
 	p.Bytes = at.Size
+	if at.FreedTo > 0 {
+		p.Bytes = int64(float64(at.Size) * float64(at.LogEnd-at.LogStart) / float64(max(at.LogEnd-at.FreedTo, 1)))
+	}
+	p.Buffer = at.Buffer
+	p.Buffer.Room = 0
 }
 
 // ProgressQuery reads the reports of pushes, by topic. It does not contact the target, so it responds at once.

@@ -81,7 +81,7 @@ func (r *round) checkKept() error {
 		return err
 	}
 	if !r.dense() { // an aborted transaction may use up offsets without a record
-		from := max(last-checkedBelow, r.first.Target, r.bounds.Start, r.log.Offsets().LogStart, r.log.CleanedTo())
+		from := max(last-checkedBelow, r.first.Target, r.bounds.Start, r.log.Offsets().BufferStart(), r.log.CleanedTo())
 		from = min(from, last)
 		found, err := compare.Visible{Ours: ours(r.ctx, r.log, from, last+1), Theirs: theirs(r.remote, r.bounds.Start, from, last+1)}.Run()
 		if found.Mismatch == 0 {

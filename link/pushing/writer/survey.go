@@ -222,8 +222,8 @@ func (s *surveyor) checkCopy() error {
 
 func (s *surveyor) readOurs() error {
 	at, entry := s.log.Offsets(), s.log.Entry()
-	s.found = pushplan.Survey{Start: at.LogStart, End: at.HighWatermark, CleanedTo: s.log.CleanedTo(), Truncations: entry.Truncations,
-		Committed: kafka.NoOffset, Tail: kafka.NoOffset}
+	s.found = pushplan.Survey{Start: at.BufferStart(), End: at.HighWatermark, CleanedTo: s.log.CleanedTo(), Truncations: entry.Truncations,
+		Committed: kafka.NoOffset, Tail: kafka.NoOffset, HasFreed: at.FreedTo > 0, IsFull: at.Buffer.IsFull}
 	if !s.Failback {
 		return nil
 	}

@@ -38,7 +38,7 @@ func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID, connected fun
 		return found, err
 	}
 	at, pushed, compacted := log.Offsets(), stored.PartOf(rec, id.Partition), configplan.Compacts(topic.Configs["cleanup.policy"])
-	found.Here, found.There = compare.Range{From: at.LogStart, To: at.LastStable}, compare.Range{From: bounds.Start, To: bounds.Stable}
+	found.Here, found.There = compare.Range{From: at.BufferStart(), To: at.LastStable}, compare.Range{From: bounds.Start, To: bounds.Stable}
 	r := &round{writer: newWriter(pushed), ctx: ctx, leader: l, rec: rec, partition: id.Partition, log: log, bounds: bounds,
 		until: l.Broker.Now().Add(math.MaxInt64)}
 	if stored.OfMove(rec) && (!stored.StageOf(rec).Ended() || rec.Merged().LacksHistory) { // afterwards, the target may delete what it likes
@@ -63,7 +63,7 @@ func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID, connected fun
 			Theirs: theirs(remote, bounds.Start, from.Target, pushed.Target)}.Run()
 		return found, err
 	}
-	from, to := max(at.LogStart, bounds.Start), min(at.LastStable, bounds.Stable)
+	from, to := max(at.BufferStart(), bounds.Start), min(at.LastStable, bounds.Stable)
 	if pushplan.Stage(rec.Stage).Ended() { // both sides may have got other records since
 		to = pushed.Local
 	}
@@ -86,7 +86,7 @@ func (l *Leader) Verify(ctx context.Context, id kafka.PartitionID, connected fun
 	at = log.Offsets()
 	err = errors.Join(v.Keys.ReadLater(compare.OnlyTheirs, ours(ctx, log, to, at.LastStable)),
 		v.Keys.ReadLater(compare.OnlyOurs, theirs(remote, bounds.Start, to, bounds.Stable)))
-	if kind, first, n := v.Keys.Unexplained(max(at.LogStart, bounds.Start)); n > 0 {
+	if kind, first, n := v.Keys.Unexplained(max(at.BufferStart(), bounds.Start)); n > 0 {
 		found.Mismatch, found.Theirs, found.Accepted = kind, first, found.Accepted-n
 	}
 	return found, err

@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/partition"
 )
 
 // A push copies a partition of this cluster to another Kafka, the target, usually at the same offsets. Kafka cannot take a record back, and at any
@@ -49,7 +51,7 @@ type Progress struct {
 	Pushed, Compared Position
 	Stable, End      kafka.Offset // of this cluster: the last stable offset and the log end
 	Start            kafka.Offset `json:",omitempty"` // its log start
-	Bytes            int64        `json:",omitempty"` // its size
+	Bytes            int64        `json:",omitempty"` // its size, with an estimate for the freed records
 	Marked           bool         `json:",omitempty"` // this writer has sent markers
 	CleanedTo        kafka.Offset
 	Truncations      int64
@@ -58,6 +60,10 @@ type Progress struct {
 	Skipped meta.OffsetRange `json:",omitzero"`
 	Filled  kafka.Offset     `json:",omitempty"` // as in pushplan.FillPart
 	Spare   kafka.Offset     `json:",omitempty"` // the next value for its Rolled; 0 for none
+	// LaterFill is a later end for the fillers, which the records below FillSearchedTo allow. It is zero if there is none.
+	LaterFill      pushplan.FillPart     `json:",omitzero"`
+	FillSearchedTo kafka.Offset          `json:",omitempty"`
+	Buffer         partition.BufferState `json:",omitzero"` // without its room, which changes with each append
 	// Outrun says that so many offsets were deleted before they were pushed that the standby of a pair waits for a new copy.
 	Outrun bool `json:",omitempty"`
 	// Waits says that the copy cannot pass deleted offsets yet, because the groups of a standby still need its older records.
@@ -196,7 +202,7 @@ func (r *round) idle(lead time.Duration) bool {
 	unsettled := !r.Known || r.Waits || r.Problem.Code != ""
 	behind := r.Pushed.Local < r.goal() || r.Compared != r.Pushed
 	truncated := r.log.Entry().Truncations != r.Truncations
-	if unsettled || behind || truncated {
+	if unsettled || behind || truncated || r.mayRaiseFill() && r.FillSearchedTo != at.HighWatermark {
 		return false
 	}
 	if r.Inspection.Due || r.toInspect() != r.inspector.last {
@@ -250,7 +256,7 @@ func (r *round) run() error {
 	r.Compared = r.Pushed
 	r.keptUp = true
 	r.reached = true
-	if err := r.findSpare(); err != nil {
+	if err := cmp.Or(r.findSpare(), r.findLaterFill()); err != nil {
 		return err
 	}
 	if done, err := r.inspect(subject); !done {

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/loss"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/partition"
@@ -18,15 +20,19 @@ import (
 // olderRecords is the part of a partition that only the standby has. The zero value is for a partition without one.
 type olderRecords struct {
 	from, to kafka.Offset
+	deleted  kafka.Offset // the log start of the source
 	ask      func(spec int64) (kafka.Offset, error)
+	// lastBefore returns the timestamp of the last batch of records in a range, or -1.
+	lastBefore func(from, to kafka.Offset) (int64, error)
 }
 
 func (o olderRecords) exist() bool { return o.from < o.to }
 
 // olderOnStandby asks the standby, unless the source has deleted all those records, and the guard has let them go.
 func (g *Guard) olderOnStandby(ctx context.Context, m stored.Mirror, n int32, p *partition.Partition) (none olderRecords, _ error) {
-	start := p.Offsets().LogStart
-	if p.Released() >= start || !stored.IsBuffer(g.Broker.Metadata.Image(), m.Rec) {
+	img, at := g.Broker.Metadata.Image(), p.Offsets()
+	start, hasFreed := at.BufferStart(), at.FreedTo > 0 && stored.IsPair(img.Links[g.ID])
+	if p.Released() >= start || !hasFreed && !stored.IsBuffer(img, m.Rec) {
 		return none, nil
 	}
 	standby := g.Link.Standby()
@@ -43,7 +49,29 @@ func (g *Guard) olderOnStandby(ctx context.Context, m stored.Mirror, n int32, p 
 	if kafka.CodeOf(err) == kafka.UnknownTopicOrPartition {
 		return none, nil
 	}
-	return olderRecords{from, start, ask}, err
+	lastBefore := func(from, to kafka.Offset) (int64, error) {
+		return lastTimestamp(ctx, standby, kafka.TopicPartition{Topic: m.Topic.Name, Partition: n}, from, to)
+	}
+	return olderRecords{from: from, to: start, ask: ask, lastBefore: lastBefore}, err
+}
+
+func lastTimestamp(ctx context.Context, standby source.Client, tp kafka.TopicPartition, from, to kafka.Offset) (ms int64, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	remote, err := standby.Partition(ctx, tp, kafka.TopicID{}, false)
+	if err != nil {
+		return -1, err
+	}
+	defer remote.Close()
+	last, err := source.CommittedRange(remote, from, to).LastBatch(nil)
+	if err != nil || last.From == kafka.NoOffset {
+		return -1, err
+	}
+	err = source.CommittedRange(remote, last.From, last.To).Batches(func(b batch.Batch) (bool, error) {
+		ms = b.MaxTimestamp()
+		return false, nil
+	})
+	return ms, err
 }
 
 // before puts the records in front of a log. sourceStart is the log start that the fetcher has last seen. Only hawser's own records show their size.
@@ -66,10 +94,23 @@ func (o olderRecords) firstYoung(p *partition.Partition, at partition.Offsets, r
 		return o.from, nil
 	}
 	there, err := o.ask(now.UnixMilli() - r.Ms)
-	if there == kafka.NoOffset || there >= o.to {
+	if err != nil || there == kafka.NoOffset || there >= o.to {
 		return young, err
 	}
-	return max(there, o.from), err
+	there = max(there, o.from)
+	deleted := min(o.deleted, o.to)
+	if there >= deleted {
+		return there, nil
+	}
+	// The search may have found one of hawser's markers, which has the time of the copy. The last deleted record shows whether it has.
+	lastMs, err := o.lastBefore(there, deleted)
+	switch {
+	case err != nil || lastMs >= now.UnixMilli()-r.Ms:
+		return there, err
+	case deleted == o.to:
+		return young, nil
+	}
+	return deleted, nil
 }
 
 // awaitsJudgment returns the source's log start if that has moved among such records since the last sweep. The mirror partition does not notice it.

@@ -157,6 +157,7 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 	if p.Err() != nil || at.Role != meta.RoleMirror || at.Generation != entry.Generation {
 		return surveyed{}
 	}
+	at.LogStart = at.BufferStart() // olderOnStandby adds the freed records
 	log := loss.Log{Start: at.LogStart, End: at.LogEnd, Bytes: p.BytesBetween(at.LogStart, at.LogEnd), Deleted: p.SourceStart(), SourceEnd: status.SourceEnd}
 	if spared := m.Rec.Spared; spared != nil { // after a restart, the partition does not know it yet
 		log.Deleted = max(log.Deleted, meta.MarkedOffset(spared.Starts, n, entry.Truncations))
@@ -171,6 +172,7 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 		return surveyed{}
 	}
 	log = older.before(log, status.SourceStart)
+	older.deleted = log.Deleted
 	now, next := g.retention(m, nil), g.retention(m, changed)
 	young, err := older.firstYoung(p, at, now, g.Broker.Now().Add(loss.Skew))
 	if err != nil {
@@ -206,6 +208,9 @@ func (g *Guard) survey(ctx context.Context, m stored.Mirror, n int32, p *partiti
 	s.Deleted = min(max(log.Deleted, s.From), log.End)
 	s.Due = s.Deleted
 	s.Bytes = p.BytesBetween(s.From, s.Deleted)
+	if freed := min(s.Deleted, at.FreedTo) - s.From; freed > 0 { // log.Bytes includes an estimate of the freed records
+		s.Bytes += int64(float64(log.Bytes) * float64(freed) / float64(max(log.End-log.Start, 1)))
+	}
 	s.Kept = max(int64(min(log.Deleted, log.End)-p.Offsets().LogStart), int64(s.Deleted-s.From))
 	if s.Recent, err = firstYoung(p, at, loss.Retention{Deletes: true, Ms: loss.Together.Milliseconds()}, g.Broker.Now()); err != nil {
 		return surveyed{}
@@ -235,7 +240,7 @@ func firstYoung(p *partition.Partition, at partition.Offsets, r loss.Retention, 
 	if !r.Deletes || r.Ms < 0 || r.Ms >= now.UnixMilli() {
 		return at.LogStart, nil
 	}
-	found, err := p.OffsetForTime(now.UnixMilli()-r.Ms, kafka.ReadUncommitted)
+	found, err := p.SearchBelow(now.UnixMilli()-r.Ms, at.HighWatermark)
 	if found.Offset == kafka.NoOffset {
 		return at.HighWatermark, err
 	}

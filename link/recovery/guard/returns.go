@@ -51,7 +51,8 @@ func (g *Guard) comebacks(ctx context.Context, asOfMs int64) ([]comeback, error)
 	all, err := g.withSuccessors(ctx, img, stored.Returnable(img, g.ID, asOfMs))
 	return slices.DeleteFunc(all, func(c comeback) bool {
 		s := c.successor
-		return s != nil && !c.ExistedAt(asOfMs) && s.Whole.Records != 0 && g.Link.HasCaughtUp(ctx, stored.NewMirror(&s.Whole.Mirror, s.Topic))
+		mustReturn := c.ExistedAt(asOfMs) || c.KeepsNameOnStandby(img)
+		return s != nil && !mustReturn && s.Whole.Records != 0 && g.Link.HasCaughtUp(ctx, stored.NewMirror(&s.Whole.Mirror, s.Topic))
 	}), err
 }
 

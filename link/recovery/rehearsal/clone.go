@@ -107,7 +107,7 @@ func Describe(ctx context.Context, b *local.Broker, mirrors []stored.Mirror, p *
 			Gap: p.Gap, Groups: planned.Groups, Shares: planned.Shares}
 		for n, cut := range planned.Parts {
 			live, part := p.Now.Live[m.Topic.ID][int32(n)], epochs[m.Topic.ID][int32(n)]
-			part.Start, part.Base, part.Commits = live.LogStart, planned.Stable[n], cut.Commits
+			part.Start, part.Base, part.Commits = max(live.LogStart, live.FreedTo), planned.Stable[n], cut.Commits
 			part.History = History{cut.To, live.Truncations, live.Home}
 			part.Epochs = slices.DeleteFunc(slices.Clone(part.Epochs), func(e kafka.EpochStart) bool { return e.Start >= part.Base })
 			t.Parts = append(t.Parts, part)

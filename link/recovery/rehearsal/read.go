@@ -47,7 +47,7 @@ var readQuery = leaders.Query[*local.Broker, Read, Records]{Name: "rehearsal.rea
 		switch entry := p.Entry(); {
 		case entry.Truncations != in.History.Truncations || entry.Home != in.History.Home:
 			out, err = Records{Changed: fmt.Sprintf("partition %s was truncated or copied again", p.Name())}, nil
-		case p.CleanedTo() > in.History.Fork || in.SearchMs == nil && p.Offsets().LogStart > in.From:
+		case p.CleanedTo() > in.History.Fork || in.SearchMs == nil && p.Offsets().BufferStart() > in.From:
 			out, err = Records{Changed: fmt.Sprintf("partition %s has deleted or compacted records of the clone", p.Name())}, nil
 		}
 		return []Records{out}, err

@@ -32,7 +32,7 @@ func shared(log *partition.Partition, theirs source.Partition) (kafka.Offset, er
 	}
 	at := log.Offsets()
 	high := min(at.LogEnd, bounds.High)
-	for low := max(at.LogStart, bounds.Start); low < high; {
+	for low := max(at.BufferStart(), bounds.Start); low < high; {
 		middle := low + (high-low)/2
 		switch same, err := sameFrom(log, theirs, middle); {
 		case err != nil:
@@ -42,6 +42,9 @@ func shared(log *partition.Partition, theirs source.Partition) (kafka.Offset, er
 		default:
 			high = middle
 		}
+	}
+	if high == at.FreedTo && high < bounds.High { // the logs have parted somewhere among the freed records
+		return min(high, max(at.LogStart, bounds.Start)), nil
 	}
 	return high, nil
 }

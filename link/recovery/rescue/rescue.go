@@ -3,6 +3,7 @@
 package rescue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,10 @@ const (
 	attemptMax = 5 * time.Minute
 )
 
-var errTooLarge = errors.New("they are too large for a second copy")
+var (
+	errTooLarge = errors.New("they are too large for a second copy")
+	errFreed    = errors.New("hawser has freed some of them, so only the target has those")
+)
 
 // Partition implements fetcher.Saver for a mirror partition of this broker.
 type Partition struct {
@@ -77,10 +81,19 @@ func (p Partition) Save(ctx context.Context, generation int64, cut kafka.Offset)
 func (p Partition) makeSureItFits(ctx context.Context, log *partition.Partition, tail meta.Tail) error {
 	bytes := log.BytesBetween(tail.From, tail.End)
 	why := p.Broker.Partitions.Room(bytes)
-	if !window.Guarded(p.Broker.Metadata.Image(), p.ID.Topic) {
+	if freedTo := log.Offsets().FreedTo; tail.From <= freedTo && freedTo > 0 {
+		why = errFreed
+	}
+	switch isGuarded := window.Guarded(p.Broker.Metadata.Image(), p.ID.Topic); {
+	case !isGuarded && errors.Is(why, errFreed):
+		err := p.Broker.UpdateMirrors(ctx, []kafka.TopicID{p.ID.Topic}, func(_ *meta.Image, rec *meta.Mirror) bool {
+			return stored.NoteUnfetched(rec, tail.Partition, tail.Cut)
+		})
+		return cmp.Or(err, fmt.Errorf("%w. To keep them, move the topic as it is with 'hawser mirror failover', and then run 'hawser link repair'", why))
+	case !isGuarded:
 		return why
 	}
-	if !loss.Copies(bytes, log.BytesBetween(0, tail.End)) {
+	if why == nil && !loss.Copies(bytes, log.BytesBetween(0, tail.End)) {
 		why = errTooLarge
 	}
 	if why == nil {

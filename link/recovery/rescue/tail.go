@@ -36,7 +36,7 @@ func measure(log *partition.Partition, tail meta.Tail) (_ meta.Tail, matters boo
 	open := map[kafka.ProducerID]transaction{} // as far as they lie before the cut
 	end := tail.End
 	tail.Records = 0
-	err := log.ScanHeaders(max(tail.Cut-lookBack, log.Offsets().LogStart), end, func(b batch.Batch) error {
+	err := log.ScanHeaders(max(tail.Cut-lookBack, log.Offsets().BufferStart()), end, func(b batch.Batch) error {
 		lost := b.NextOffset() > tail.Cut
 		txn, begun := open[b.ProducerID()]
 		tail.End = b.NextOffset()
@@ -59,6 +59,6 @@ func measure(log *partition.Partition, tail meta.Tail) (_ meta.Tail, matters boo
 		}
 		return nil
 	})
-	tail.From = max(tail.From, log.Offsets().LogStart)
+	tail.From = max(tail.From, log.Offsets().BufferStart())
 	return tail, tail.Records > 0 || tail.From < tail.Cut, err
 }

@@ -70,6 +70,7 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	}
 	c.findLags(target)
 	p.CompleteMs, p.LeftOut, p.Behind = c.lags.completeMs, sorted(c.lags.leftOut), sorted(c.lags.behind)
+	p.NewestMs = c.lags.newestMs
 	if err := c.findBegin(ctx, target); err != nil {
 		return err
 	}
@@ -230,7 +231,7 @@ func (c *consistent) askFrom(begin window.Checkpoint, mirrors ...stored.Mirror) 
 		old := begin.Topics[m.Topic.ID].Parts
 		for n, part := range c.plan.Topics[m.Topic.ID].Parts {
 			s, now := span{To: part.To}, c.plan.Now.Live[m.Topic.ID][int32(n)]
-			if n < len(old) && old[n].Truncations == now.Truncations {
+			if n < len(old) && old[n].Truncations == now.Truncations && old[n].RefilledMs == now.RefilledMs {
 				s.From = old[n].Stable
 			}
 			if c.isLeftOut(kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(n)}) && !kafka.IsInternal(m.Topic.Name) {
@@ -257,7 +258,8 @@ func (c *consistent) read(ctx context.Context) error {
 			c.sources[m.Rec.SourceTopic] = true
 			for p, log := range logs[m.Topic.ID] {
 				log.AheadMs = c.aheadMs(m.Topic.ID, p)
-				log.AtSeam = c.rq.Standby != nil && asked.Spans[m.Topic.ID][p].From < stored.SeamStart(m.Rec.Seam, p)
+				onStandbyBelow := max(stored.SeamStart(m.Rec.Seam, p), c.plan.Now.Live[m.Topic.ID][p].FreedTo)
+				log.AtSeam = c.rq.Standby != nil && asked.Spans[m.Topic.ID][p].From < onStandbyBelow
 				if pushed := cmp.Or(c.rq.Standby, &Standby{}).Pushed[m.Topic.ID]; int(p) < len(pushed) && !plant.On("cut-below-standby") {
 					log.Pushed = pushed[p]
 				}

@@ -64,7 +64,7 @@ func (c *consistent) findLags(target window.Checkpoint) {
 			l.newestMs = max(l.newestMs, one.CaughtUpMs)
 			awaited[one.TopicPartition] = c.awaits(m, one.CaughtUpMs)
 			if one.CaughtUpMs == window.Never {
-				one.CaughtUpMs = m.Topic.CreatedMs
+				one.CaughtUpMs = max(m.Topic.CreatedMs, c.plan.Now.Live[m.Topic.ID][p].RefilledMs)
 			}
 			list = append(list, one)
 		}
@@ -78,7 +78,8 @@ func (c *consistent) findLags(target window.Checkpoint) {
 		if behind > lagsAfter {
 			l.behind[one.TopicPartition] = one.CaughtUpMs
 		}
-		if mayLeaveOut && c.leavesOut(one.TopicPartition, behind) {
+		isStarved := c.rq.Standby != nil && c.rq.Standby.Starved[one.TopicPartition]
+		if isStarved || mayLeaveOut && c.leavesOut(one.TopicPartition, behind) {
 			l.leftOut[one.TopicPartition] = one.CaughtUpMs
 		} else {
 			l.completeMs = min(l.completeMs, one.CaughtUpMs)

@@ -45,6 +45,8 @@ type Standby struct {
 	Standing bool
 	// MayLeaveOut reports whether a standing plan may go on without a partition that is far behind.
 	MayLeaveOut func(kafka.TopicPartition) bool
+	// Starved has the partitions that it must go on without, because they have no room until it does.
+	Starved map[kafka.TopicPartition]bool
 	// ReadFromMs makes the cut read the transactions since that time, unless it is 0.
 	ReadFromMs int64
 	// isThorough makes the last cut wait for partitions, and look for transactions, that are further back.
@@ -101,6 +103,7 @@ type Plan struct {
 	// GroupsInDoubt says which groups may have passed output of the partitions in LeftOut. It is empty if none may.
 	GroupsInDoubt string `json:"-"`
 	CompleteMs    int64  `json:"-"`
+	NewestMs      int64  `json:"-"` // when any partition last had caught up
 	LeftOut       []Lag  `json:"-"`
 	// Unusable has the topics that a standing plan lacks.
 	Unusable []string `json:"-"`
@@ -322,11 +325,11 @@ func returnTo(img *meta.Image, m stored.Mirror, target window.Checkpoint, now wi
 	}
 	for p := range m.Topic.Partitions {
 		live := now.Live[m.Topic.ID][p]
-		old := window.Part{Stable: live.LogStart, End: live.LogStart, Truncations: live.Truncations, Home: live.Home}
+		old := window.Part{Stable: live.LogStart, End: live.LogStart, Truncations: live.Truncations, Home: live.Home, RefilledMs: live.RefilledMs}
 		if int(p) < len(then.Parts) {
 			old = then.Parts[p]
 		}
-		if old.Home != live.Home || truncatedBelow(img, kafka.PartitionID{Topic: m.Topic.ID, Partition: p}, old, live.Part) {
+		if old.Home != live.Home || old.RefilledMs != live.RefilledMs || truncatedBelow(img, kafka.PartitionID{Topic: m.Topic.ID, Partition: p}, old, live.Part) {
 			return nil, refuse("Partition %d of topic '%s' was truncated or copied again after that time, so it no longer has the records of "+
 				"then. Choose a later time, or use --at-offset.", p, m.Topic.Name)
 		}
@@ -361,7 +364,7 @@ var batchStartQuery = leaders.Query[*local.Broker, map[int32]kafka.Offset, kafka
 			if err != nil {
 				return nil, err
 			}
-			if header != nil && at > p.Offsets().LogStart {
+			if header != nil && at > p.Offsets().BufferStart() {
 				at = min(at, header.BaseOffset())
 			}
 			starts = append(starts, at)
@@ -395,7 +398,7 @@ func (r *Rewinder) cutAt(ctx context.Context, t *Topic, m stored.Mirror, offsets
 func (t *Topic) finish(topic *meta.Topic, now window.Now) error {
 	for p, part := range t.Parts {
 		live := now.Live[topic.ID][int32(p)]
-		if least := max(live.LogStart, live.CleanedTo); part.To < least {
+		if least := max(live.LogStart, live.FreedTo, live.CleanedTo); part.To < least {
 			return advise(refuse("Partition %d of topic '%s' cannot return to offset %d, because it has deleted or compacted records up to offset %d.",
 				p, topic.Name, part.To, least), "Choose a later state.")
 		}

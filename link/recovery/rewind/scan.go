@@ -65,7 +65,7 @@ func scanQuery[V any](name string, read func(ctx context.Context, p *partition.P
 				p, err := l.Log()
 				if spans := in.Spans[l.ID.Topic]; err == nil && int(l.ID.Partition) < len(spans) {
 					s := spans[l.ID.Partition]
-					values[i], err = read(ctx, p, span{max(s.From, p.Offsets().LogStart), s.To}, in, count)
+					values[i], err = read(ctx, p, span{max(s.From, p.Offsets().BufferStart()), s.To}, in, count)
 				}
 				return err
 			})

@@ -17,6 +17,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -46,6 +47,8 @@ const (
 type Cut struct {
 	*rewind.Plan
 	Took time.Duration
+	// Starved has the partitions that this cut or an earlier one has left out for lack of room, until they have caught up.
+	Starved []kafka.TopicPartition
 }
 
 // Cutter makes the cuts for the link to a standby, on the broker that coordinates that link.
@@ -62,6 +65,7 @@ type Cutter struct {
 	// behindSince says the same of the partitions that lag. After an outage, all busy partitions are far behind, and soon catch up. So the cuts
 	// leave out only one that has stayed behind.
 	behindSince map[kafka.TopicPartition]time.Time
+	starvation  starvation
 
 	mu      sync.Mutex // guards the fields below
 	last    *Cut
@@ -91,7 +95,7 @@ func (c *Cutter) Run(ctx context.Context) {
 		} else if p == nil {
 			c.keep(nil, nil)
 		} else {
-			c.keep(&Cut{p, took}, nil)
+			c.keep(&Cut{p, took, slices.Collect(maps.Keys(c.starvation.torn))}, nil)
 			c.Wake()
 			c.Broker.Logger.Debug("made a cut for a standby", "link_id", c.Target.String(), "took", took)
 		}
@@ -150,7 +154,7 @@ func (c *Cutter) plan(ctx context.Context) (*rewind.Plan, error) {
 		return nil, errStarting
 	}
 	now := c.Broker.Now()
-	terms := &rewind.Standby{Standing: true, MayLeaveOut: func(tp kafka.TopicPartition) bool {
+	terms := &rewind.Standby{Standing: true, Starved: c.starvation.leftOut, MayLeaveOut: func(tp kafka.TopicPartition) bool {
 		since, isBehind := c.behindSince[tp]
 		return isBehind && now.Sub(since) >= staysBehind
 	}}
@@ -166,6 +170,7 @@ func (c *Cutter) plan(ctx context.Context) (*rewind.Plan, error) {
 		behind[one.TopicPartition] = cmp.Or(c.behindSince[one.TopicPartition], now)
 	}
 	c.behindSince = behind
+	c.starvation.note(img, p, mirrors, now)
 	switch {
 	case lastsLessThan(rewind.LeftOutAfter, &c.unusableSince, len(p.Unusable) > 0, now):
 		return nil, errUnusable

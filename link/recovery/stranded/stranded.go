@@ -81,6 +81,9 @@ func NewSearch(img *meta.Image, id kafka.PartitionID) (_ Search, ok bool) {
 		if from, isReplaced := stored.ReplacedFrom(img, rec, id.Partition); isReplaced {
 			return Search{Next: from}, true
 		}
+		if from, lacksFreed := stored.UnfetchedFrom(rec, id.Partition); lacksFreed {
+			return Search{Next: from, unpushed: true}, true
+		}
 		return Search{Next: entry.Stop.Offset, unpushed: stored.NoPushAfterStop(img, rec, id.Partition)}, true
 	}
 	return Search{}, false

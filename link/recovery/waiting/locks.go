@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -101,14 +102,17 @@ func (v visit) create(ctx context.Context, cluster string, needs map[string][]ac
 
 // open gives a topic to the owner of its Kafka. It gets its configs back before it loses its lock, as with a release.
 func (v visit) open(ctx context.Context, w meta.WaitingTopic, there pushplan.Target) error {
-	if final := (footprint.UndoTopic{Changed: w.Changed, Temporary: w.Temporary, Settled: true}).Final(there); len(final) > 0 {
+	a, exists := stored.AsideOf(v.Broker.Metadata.Image(), v.pair.ID, w.Quarantine)
+	final := a.EarlierRetention()
+	maps.Copy(final, footprint.UndoTopic{Changed: w.Changed, Temporary: w.Temporary, Settled: true}.Final(there))
+	if len(final) > 0 {
 		owner := footprint.Configs{Topic: w.Name, ID: w.ID, Changed: w.Changed, Temporary: w.Temporary}
 		failed, err := v.Sender.SendConfigs(ctx, v.target, v.login, []footprint.Configs{owner}, map[string]map[string]*string{w.Name: final})
 		if err := cmp.Or(err, failed[w.Name]); err != nil {
 			return fmt.Errorf("restore its configs: %w", err)
 		}
 	}
-	if a, exists := stored.AsideOf(v.Broker.Metadata.Image(), v.pair.ID, w.Quarantine); exists && w.End == meta.WaitReturns {
+	if exists && w.End == meta.WaitReturns {
 		granted, err := v.grant(ctx, a)
 		if err != nil {
 			return fmt.Errorf("restore its ACLs: %w", err)

@@ -44,9 +44,10 @@ type Part struct {
 	Start  kafka.Offset `json:"s,omitempty"` // the source's log start
 	Stable kafka.Offset `json:"l,omitempty"` // last stable offset
 	End    kafka.Offset `json:"e,omitempty"` // high watermark
-	// Truncations and Home are those of the partition's entry. While they stay, so do the records below End.
+	// These three are those of the partition's entry. While they stay, so do the records below End.
 	Truncations int64         `json:"t,omitempty"`
 	Home        kafka.TopicID `json:"h,omitzero"`
+	RefilledMs  int64         `json:"r,omitempty"`
 }
 
 // Commit is a committed offset on a topic.
@@ -102,9 +103,12 @@ func (t Topic) equal(other Topic) bool {
 type Live struct {
 	Part
 	LogStart, CleanedTo kafka.Offset
-	CaughtUpMs          int64  // or Never
-	KeptBytes           int64  `json:",omitempty"`
-	Unusable            string `json:",omitempty"` // why the other fields mean nothing
+	// FreedTo, Compared and IsFull describe a buffer, as in partition.Offsets.
+	FreedTo, Compared kafka.Offset `json:",omitempty"`
+	IsFull            bool         `json:",omitempty"`
+	CaughtUpMs        int64        // or Never
+	KeptBytes         int64        `json:",omitempty"`
+	Unusable          string       `json:",omitempty"` // why the other fields mean nothing
 }
 
 // Now is a checkpoint that is not stored, with more about each partition.
@@ -135,11 +139,13 @@ func (k *Keeper) live(img *meta.Image, l leaders.Led) Live {
 	if at.Role != meta.RoleMirror || at.Generation != entry.Generation {
 		return Live{Unusable: "is being created, truncated or stopped"}
 	}
-	one.Part = Part{Start: p.SourceStart(), Stable: at.LastStable, End: at.HighWatermark, Truncations: entry.Truncations, Home: entry.Home}
+	one.Part = Part{Start: p.SourceStart(), Stable: at.LastStable, End: at.HighWatermark, Truncations: entry.Truncations, Home: entry.Home,
+		RefilledMs: entry.RefilledMs}
 	if rec := img.Mirrors[l.ID.Topic]; rec != nil && rec.Spared != nil { // after a restart, the partition does not know it yet
 		one.Start = max(one.Start, meta.MarkedOffset(rec.Spared.Starts, l.ID.Partition, entry.Truncations))
 	}
 	one.LogStart, one.CleanedTo, one.KeptBytes = at.LogStart, p.CleanedTo(), p.KeptBytes()
+	one.FreedTo, one.Compared, one.IsFull = at.FreedTo, at.Buffer.Compared, at.Buffer.IsFull
 	return one
 }
 

@@ -77,6 +77,9 @@ func (l *loop) widen(x *exchange, bytes int) {
 			q.share.most > 0 {
 			continue
 		}
+		if buffer := q.Target.Offsets().Buffer; buffer.IsLimited && buffer.Room < backlogLeast { // a stretch would not fit
+			continue
+		}
 		if l.pool.limitsLanes(q, rate, f.parse().largest) {
 			continue
 		}
@@ -241,7 +244,7 @@ func (b *backlog) run() {
 }
 
 func (b *backlog) copy() error {
-	for {
+	for b.awaitRoom() {
 		x, err := b.stream.next()
 		if err != nil || x == nil {
 			return err
@@ -252,6 +255,7 @@ func (b *backlog) copy() error {
 			return err
 		}
 	}
+	return nil
 }
 
 // append stores a stretch at the end of the mirror.

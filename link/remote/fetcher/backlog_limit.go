@@ -51,10 +51,10 @@ func (m *trafficMeter) backlog(s Status, at partition.Offsets, now time.Time) (b
 
 // recordBytes returns the bytes of a mirror for each of its offsets, or 0 if it has none.
 func recordBytes(at partition.Offsets) float64 {
-	if at.LogEnd <= at.LogStart {
+	if at.LogEnd <= at.BufferStart() {
 		return 0
 	}
-	return float64(at.Size) / float64(at.LogEnd-at.LogStart)
+	return float64(at.Size) / float64(at.LogEnd-at.BufferStart())
 }
 
 // noteBehind decides whether the partition has a backlog. In the first copy, a small one counts too, because thousands of them add up.

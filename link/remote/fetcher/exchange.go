@@ -95,6 +95,9 @@ func (l *loop) build(now time.Time) *exchange {
 		}
 		want, ok := q.want(l, cfg)
 		if !ok {
+			if wait := q.roomWait.lookAt.Sub(now); wait > 0 {
+				later(wait)
+			}
 			continue
 		}
 		e := entry{q: q, asked: q.asked, turn: q.turn, at: len(x.wants)}

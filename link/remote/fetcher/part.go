@@ -37,8 +37,9 @@ type part struct {
 	quietBatches atomic.Int32 // that it got since the last survey, while it was not busy
 	hash         uint32       // of the source topic
 
-	report report
-	start  logStart
+	report   report
+	start    logStart
+	roomWait roomWait
 
 	// the owner's
 	comparison
@@ -164,7 +165,8 @@ func (q *part) wait(most time.Duration) {
 // statusNow returns the status, with the values that depend on the time.
 func (q *part) statusNow() Status {
 	s := q.report.read(q.pool.cfg.Load().MaxWait+silence, q.Target)
-	s.Compared = q.isFetched() && s.Fault == fetchplan.NoFault && s.SourceEnd >= 0 && !q.unproven.Load()
+	isHealthy := s.Fault == fetchplan.NoFault || q.showsFullBuffer(s.Fault)
+	s.Compared = q.isFetched() && isHealthy && s.SourceEnd >= 0 && !q.unproven.Load()
 	return s
 }
 
@@ -183,6 +185,9 @@ func (q *part) fault() fetchplan.Fault { return q.report.last().Fault }
 // noteSuccess clears the fault, and sends an event if there was one.
 func (q *part) noteSuccess() {
 	q.tries, q.backwards = 0, 0
+	if q.showsFullBuffer(q.fault()) { // only a probe has succeeded
+		return
+	}
 	if was := q.report.setFault(fetchplan.NoFault, nil); was != fetchplan.NoFault {
 		q.pool.emit(Event{Mirror: q.Mirror, Kind: Healed, Fault: was})
 	}

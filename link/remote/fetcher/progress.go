@@ -23,7 +23,7 @@ func (p *Pool) watch(now time.Time) {
 	allPause, backlogsPause := p.pace.pauses(now), p.backlogs.pace.pauses(now)
 	for _, q := range parts {
 		pauses := allPause || backlogsPause && q.isLimited(p.cfg.Load())
-		if waiting[q] || pauses {
+		if q.watchRoom(now) || waiting[q] || pauses {
 			continue
 		}
 		if err := q.standstill(now); err != nil {

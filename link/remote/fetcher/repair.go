@@ -134,7 +134,7 @@ func (q *part) gather() (fetchplan.Histories, error) {
 		}
 	}
 	epochs := q.Target.Epochs()
-	f.Empty = o.LogStart == o.LogEnd || len(epochs) == 0
+	f.Empty = o.BufferStart() == o.LogEnd || len(epochs) == 0
 	if f.Empty {
 		return f, nil
 	}

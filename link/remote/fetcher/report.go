@@ -22,9 +22,11 @@ type report struct {
 	mu     sync.Mutex // guards the following fields
 	status Status
 	fresh  freshness
-	meter  trafficMeter
-	asOf   time.Time // of the last response with the end of the source
-	moved  time.Time // when records were last appended, or mirroring began
+	// refilledMs is that of the mirror when fresh was last read. A buffer that begins again has not had all records yet.
+	refilledMs int64
+	meter      trafficMeter
+	asOf       time.Time // of the last response with the end of the source
+	moved      time.Time // when records were last appended, or mirroring began
 }
 
 func (r *report) begin(now time.Time) {
@@ -58,6 +60,9 @@ func (r *report) read(patience time.Duration, mirror Target) Status {
 		s.LagRecords = max(0, int64(s.SourceEnd-synced))
 		r.mu.Lock()
 		s.Backlog = r.meter.backlog(s, at, time.Now())
+		if at.RefilledMs != r.refilledMs {
+			r.refilledMs, r.fresh.caught = at.RefilledMs, time.Time{}
+		}
 		r.fresh.applied(synced, r.knownUntil())
 		s.CaughtUp, s.Behind = r.fresh.caught, r.fresh.behind(synced)
 		r.mu.Unlock()

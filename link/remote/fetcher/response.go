@@ -38,7 +38,7 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 	if q.serial != l.serial {
 		q.enter(l)
 	}
-	if !q.start.follow(o, cfg) {
+	if !q.start.follow(o, cfg) || !q.mayAsk(o.Buffer) {
 		return Want{}, false
 	}
 	next, ahead := l.ahead[q]
@@ -53,6 +53,12 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 	}
 	if l.at.limited && len(l.parts) > backlogShares {
 		w.MaxBytes = max(min(w.MaxBytes, backlogShare), q.maxBytes)
+	}
+	if o.Buffer.IsLimited && o.Buffer.Room < int64(w.MaxBytes) {
+		if ahead {
+			return Want{}, false // the running append may use up the room
+		}
+		w.MaxBytes = max(int(o.Buffer.Room), batch.HeaderSize, q.maxBytes)
 	}
 	if q.unproven.Load() {
 		last, err := q.Target.LastBatch()
@@ -85,7 +91,7 @@ func (q *part) want(l *loop, cfg *Config) (Want, bool) {
 func (q *part) lastEpoch(o partition.Offsets) kafka.LeaderEpoch {
 	if !q.last.known || q.last.generation != o.Generation || q.last.end != o.LogEnd {
 		q.last = lastEpoch{generation: o.Generation, end: o.LogEnd, epoch: kafka.NoEpoch, known: true}
-		if epochs := q.Target.Epochs(); len(epochs) > 0 && o.LogEnd > o.LogStart {
+		if epochs := q.Target.Epochs(); len(epochs) > 0 && o.LogEnd > o.BufferStart() {
 			q.last.epoch = epochs[len(epochs)-1].Epoch
 		}
 	}

@@ -1,28 +1,35 @@
 package overlap
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 
+	"github.com/hawserio/hawser/event"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/local/logins"
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/recovery/aside"
+	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
 
-// After a reversal, hawser's copy of a topic begins at a seam. If the live Kafka deletes that topic and creates it again, or a switch follows, the
-// standby must give up the name, although only it has the older records. So they first get a quarantine topic of their own, which lasts as long as
-// hawser's copy.
+// Hawser's copy of a topic can lack the older records, because it begins at a seam, or has freed them. If the live Kafka deletes that topic and
+// creates it again, or a switch follows, the standby must give up the name, although only it has those records. So they first get a quarantine topic
+// of their own, which lasts as long as hawser's copy. If they do not fit on hawser, the standby keeps its topic instead (rule U7).
 
 // needsHistory reports whether a successor, a planned switch or the applications wait for that. After an emergency, they wait until the
-// reversal, because a repair before it would create the topic from hawser's copy alone.
+// reversal, because a repair before it would create the topic from hawser's copy alone. Freed records never wait, because the standby's retention
+// would delete their last copy.
 func needsHistory(img *meta.Image, a stored.Aside) bool {
 	_, isOnStandby := a.OnStandby(img)
 	hasSuccessor := isOnStandby && img.Mirrors[img.TopicIDs[a.Name]] != nil
 	step := stored.StepOf(img, a.Link)
 	isInTheWay := a.BlocksName(img) && (step == pushplan.StepFencing || !step.Open())
-	return (hasSuccessor || isInTheWay) && a.LacksHistory(img)
+	mayExpire := isOnStandby && stored.HasFreed(img, a.Topic.ID)
+	return (hasSuccessor || isInTheWay || mayExpire) && a.LacksHistory(img) && !a.OnlyOnKafka
 }
 
 func (w work) saveHistory(ctx context.Context, img *meta.Image, deleted stored.Aside) error {
@@ -40,6 +47,9 @@ func (w work) saveHistory(ctx context.Context, img *meta.Image, deleted stored.A
 		return err
 	}
 	history, exists := deleted.HistoryOf(img)
+	if !exists && t.Exists && !w.Broker.Partitions.FitsBesideBuffers(deleted.FreedBytes(img)) {
+		return w.leaveHistory(ctx, deleted, t)
+	}
 	if !exists {
 		return w.outlineHistory(ctx, deleted, t)
 	}
@@ -51,12 +61,29 @@ func (w work) saveHistory(ctx context.Context, img *meta.Image, deleted stored.A
 	return aside.Update(ctx, w.Broker, w.ID, history.Topic.ID, func(_ *meta.Image, a *stored.Aside) { a.Tails = asSaved(a.Tails) })
 }
 
+// leaveHistory turns the retention of the Kafka's topic off, because that would delete the last copy. If the topic returns, its push sets it again.
+func (w work) leaveHistory(ctx context.Context, deleted stored.Aside, t standbyTopic) error {
+	endless := "-1"
+	err := leaders.Change(ctx, w.Broker, func() error {
+		refusals, err := w.standby.Configure(ctx, map[string]map[string]*string{
+			t.name: {configplan.RetentionMs: &endless, configplan.RetentionBytes: &endless}})
+		return cmp.Or(err, refusals[t.name])
+	})
+	if err != nil {
+		return fmt.Errorf("turn off the retention of topic '%s': %w", t.name, err)
+	}
+	if w.Broker.Audit != nil {
+		w.Broker.Audit(event.AuditEntry{Verb: "sync-keep-topic", Link: w.Name, Topics: []string{t.name}})
+	}
+	return aside.Update(ctx, w.Broker, w.ID, deleted.Topic.ID, func(_ *meta.Image, a *stored.Aside) { a.OnlyOnKafka = true })
+}
+
 func (w work) outlineHistory(ctx context.Context, deleted stored.Aside, t standbyTopic) error {
 	nowMs := w.Broker.Now().UnixMilli()
 	a := stored.Aside{Aside: meta.Aside{Link: w.ID, Name: deleted.Name, Original: deleted.Topic.ID, Cause: meta.CauseHistory, AtMs: nowMs,
 		ACLs: deleted.ACLs}}
 	for p := range min(t.Partitions, deleted.Topic.Partitions) {
-		if at, end := t.bounds[p], stored.SeamStart(deleted.Whole.Mirror.Seam, p); at.Start < min(end, at.High) {
+		if at, end := t.bounds[p], deleted.BufferStart(w.Broker.Metadata.Image(), p); at.Start < min(end, at.High) {
 			end = min(end, at.High)
 			a.Tails = append(a.Tails, meta.Tail{Partition: p, AtMs: nowMs, From: at.Start, Cut: end, End: end})
 		}

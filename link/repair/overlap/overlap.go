@@ -4,7 +4,8 @@
 // Invariants:
 //   - The standby's topic is deleted only by its ID, and only after a plan has shown that, unless it has no records of its own.
 //   - By then, a quarantine topic has each record that only the standby had, and a repair has decided about it.
-//   - By then, hawser has mirrored the whole topic, so the live Kafka may die at any step.
+//   - By then, hawser has mirrored the whole topic, so the live Kafka may die at any step. That does not hold for a topic that is larger than
+//     the buffer.
 //   - The topic is locked when it is deleted, and ends where hawser has last looked for its records.
 //   - Each step follows from what is stored (stored.OverlapStepOf), and can be repeated.
 //

@@ -22,6 +22,7 @@ import (
 // The second and third steps follow the operator's consent and last choice.
 
 // mirrorWhole waits until hawser could give the standby every record without the live Kafka. Package recopy fetches the records before a seam.
+// A topic that is larger than the buffer cannot wait for that.
 func (w work) mirrorWhole(ctx context.Context, m stored.Mirror) error {
 	switch seam := m.Rec.Seam; {
 	case seam != nil && !seam.Broken:
@@ -32,7 +33,7 @@ func (w work) mirrorWhole(ctx context.Context, m stored.Mirror) error {
 			}
 			return nil, nil
 		})
-	case seam != nil, m.Rec.Recopy != nil, !w.Link.HasCaughtUp(ctx, m):
+	case seam != nil, m.Rec.Recopy != nil, !w.Link.HasCaughtUp(ctx, m) && len(leaders.Full(ctx, w.Broker, m)) == 0:
 		return nil
 	}
 	return w.change(ctx, m, func(_ *meta.Image, rec *meta.Mirror) ([]meta.Change, error) {
@@ -85,12 +86,28 @@ func (w work) replace(ctx context.Context, m stored.Mirror, push *meta.Push) err
 
 // checkReplaceable returns an error unless the topic is locked, this cluster is in charge, and the standby would accept the new copy.
 func (w work) checkReplaceable(ctx context.Context, m stored.Mirror, push *meta.Push, t standbyTopic) error {
-	if err := cmp.Or(w.checkLocked(ctx, push, t), w.Link.CheckInCharge(ctx)); err != nil {
+	if err := cmp.Or(w.checkLocked(ctx, push, t), w.Link.CheckInCharge(ctx), w.checkLiveHasIt(ctx, m)); err != nil {
 		return err
 	}
 	trials, err := pushing.TryReplacing(ctx, w.standby, map[string]pushing.Replacement{t.name: {Old: t.Target, Live: m.Topic}})
 	if why := trials[t.name].Refusal; err == nil && why != "" {
 		return fmt.Errorf("the standby would refuse the new copy: %s", why)
+	}
+	return err
+}
+
+// checkLiveHasIt is for a topic that hawser does not have whole, so that its new copy needs the live Kafka.
+func (w work) checkLiveHasIt(ctx context.Context, m stored.Mirror) error {
+	if !stored.HasFreed(w.Broker.Metadata.Image(), m.Topic.ID) && len(leaders.Full(ctx, w.Broker, m)) == 0 {
+		return nil
+	}
+	live, err := w.Link.KnownSource()
+	if err != nil {
+		return err
+	}
+	there, err := live.Leaders(ctx, m.Rec.SourceTopic, true)
+	if err == nil && (there.TopicID != m.Rec.SourceTopicID || m.Rec.Spared != nil || len(m.Rec.Halted) > 0) {
+		return errors.New("the live Kafka lacks records of the topic, and hawser has no room for them")
 	}
 	return err
 }

@@ -8,9 +8,10 @@ import (
 	"github.com/hawserio/hawser/kafka/batch"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
-// After a reversal, hawser's copy of a topic begins at a seam, and only the standby has the older records. So the repair of a deleted topic reads
+// If hawser's copy of a topic begins at a seam, or has freed records, only the standby has the older ones. So the repair of a deleted topic reads
 // those from the standby, or from the quarantine topic in which hawser has saved them before it gave the name to a new topic (rule B3).
 
 // joinedLog is one partition whose records below an offset are in another log.
@@ -42,10 +43,18 @@ func (l joinedLog) Close() {
 func (p *partitionRun) withHistory(origin *reader) (*reader, error) {
 	img := p.Broker.Metadata.Image()
 	topic := img.Topics[p.job.quarantine.ID]
-	if topic == nil || topic.Aside == nil || topic.Aside.Whole == nil || !stored.IsSeamStart(&topic.Aside.Whole.Mirror, p.partition, origin.Start) {
+	hasFreed := stored.FreedOf(img, p.job.quarantine.ID, p.partition).To > 0
+	isWhole := topic != nil && topic.Aside != nil && topic.Aside.Whole != nil
+	var older *reader
+	var err error
+	switch rec := img.Mirrors[p.job.quarantine.ID]; {
+	case isWhole && (hasFreed || stored.IsSeamStart(&topic.Aside.Whole.Mirror, p.partition, origin.Start)):
+		older, err = p.openHistory(stored.Aside{Aside: *topic.Aside, Topic: topic})
+	case hasFreed && rec != nil && stored.PushToStandby(img, rec) != nil: // a dry run has not set the topic aside
+		older, err = p.openStandby(rec.Link, stored.PushToStandby(img, rec).Target)
+	default:
 		return origin, nil
 	}
-	older, err := p.openHistory(stored.Aside{Aside: *topic.Aside, Topic: topic})
 	switch {
 	case errors.Is(err, errNoHistory):
 		p.warn("the records below offset %d are lost, because neither hawser nor the standby has them.", origin.Start)
@@ -71,7 +80,11 @@ func (p *partitionRun) openHistory(deleted stored.Aside) (*reader, error) {
 	if !isOnStandby {
 		return nil, errNoHistory
 	}
-	standby, err := p.Admin(stored.TargetOf(img, deleted.Link).ID, nil)
+	return p.openStandby(deleted.Link, there)
+}
+
+func (p *partitionRun) openStandby(link kafka.TopicID, there meta.PushTarget) (*reader, error) {
+	standby, err := p.Admin(stored.TargetOf(p.Broker.Metadata.Image(), link).ID, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ import (
 // resultsMax is how many of its last COMMIT markers a partition reports, and readingsMax how many readings of all partitions a request keeps.
 const resultsMax, readingsMax = 1000, 8
 
-// results has the last COMMIT markers of a partition, by producer.
+// results has the last COMMIT markers of a partition, by producer. NoProducerID has the time up to which a buffer has freed markers.
 type results map[kafka.ProducerID][]delivery.Ending
 
 // resultsQuery takes a Unix time in ms, up to which markers count.
@@ -44,7 +45,7 @@ var resultsQuery = leaders.Query[*local.Broker, int64, results]{Name: "replay.en
 
 func resultsOf(log *partition.Partition, untilMs int64) (results, error) {
 	at := log.Offsets()
-	later, err := log.OffsetForTime(untilMs+1, kafka.ReadUncommitted)
+	later, err := log.SearchBelow(untilMs+1, at.HighWatermark)
 	if err != nil {
 		return nil, err
 	}
@@ -56,14 +57,20 @@ func resultsOf(log *partition.Partition, untilMs int64) (results, error) {
 		delivery.Ending
 	}
 	var last []marker
+	var firstMs int64
+	var hasTransactions bool
 	// The clocks of producers can be ahead, so markers can follow the first later record.
-	err = log.ScanHeaders(max(later.Offset-commitsRead, at.LogStart), later.Offset+commitsRead, func(b batch.Batch) error {
+	err = log.ScanHeaders(max(later.Offset-commitsRead, at.BufferStart()), later.Offset+commitsRead, func(b batch.Batch) error {
+		firstMs, hasTransactions = cmp.Or(firstMs, b.MaxTimestamp()), hasTransactions || b.IsTransactional()
 		if kind, _, is := b.Marker(); is && kind == batch.Commit && b.MaxTimestamp() <= untilMs && !pushplan.Pushed(b) {
 			last = append(last, marker{b.ProducerID(), delivery.Ending{AtMs: b.MaxTimestamp(), Epoch: b.ProducerEpoch()}})
 		}
 		return nil
 	})
 	found := results{}
+	if hasTransactions && later.Offset-commitsRead < at.FreedTo && at.FreedTo > 0 {
+		found[kafka.NoProducerID] = []delivery.Ending{{AtMs: firstMs}}
+	}
 	for _, m := range last[max(len(last)-resultsMax, 0):] {
 		found[m.producer] = append(found[m.producer], m.Ending)
 	}
@@ -139,6 +146,12 @@ func (p *pieceRun) haveResults(s suspects, untilMs int64, known map[kafka.Produc
 	all, err := p.repair.resultsUntil(p.ctx, untilMs)
 	for _, one := range all {
 		for id, ends := range one {
+			if id == kafka.NoProducerID {
+				if since := slices.Min(slices.Collect(maps.Values(s))); since <= min(ends[0].AtMs, untilMs) && !p.facts.Chosen {
+					return true, nil
+				}
+				continue
+			}
 			s.add(id, s[kafka.NoProducerID])
 			from, _ := slices.BinarySearchFunc(ends, s[id], byTime)
 			to, _ := slices.BinarySearchFunc(ends, untilMs+1, byTime)

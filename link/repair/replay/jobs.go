@@ -103,10 +103,13 @@ func (j *job) planStopped(img *meta.Image) {
 	pushing := stored.Running(img.FailbackOf(j.topic.ID))
 	for p, entry := range img.Partitions[j.topic.ID].List {
 		from, isReplaced := stored.ReplacedFrom(img, j.mirror, int32(p))
+		unfetched, lacksFreed := stored.UnfetchedFrom(j.mirror, int32(p))
 		switch stop := entry.Stop; {
 		case entry.Role != meta.RoleOpen || stop == nil:
 		case isReplaced:
 			j.spans = append(j.spans, span{partition: int32(p), from: from, to: noEnd, mirrored: from})
+		case lacksFreed:
+			j.spans = append(j.spans, span{partition: int32(p), from: unfetched, to: noEnd, shared: stop.Offset, mirrored: unfetched, unpushed: true})
 		default:
 			j.spans = append(j.spans, span{partition: int32(p), from: stop.Offset, to: noEnd, shared: stop.Offset, mirrored: stop.Offset,
 				aborted: true, untilPush: pushing && stop.Returned == 0, unpushed: stored.NoPushAfterStop(img, j.mirror, int32(p))})

@@ -110,7 +110,7 @@ func answer(ctx context.Context, p *partition.Partition, in logAsked) (out logAn
 		return out, err
 	}
 	at := p.Offsets()
-	return logAnswer{Bounds: pushplan.Bounds{Start: at.LogStart, Stable: at.LastStable, High: at.HighWatermark, End: at.LogEnd}}, nil
+	return logAnswer{Bounds: pushplan.Bounds{Start: at.BufferStart(), Stable: at.LastStable, High: at.HighWatermark, End: at.LogEnd}}, nil
 }
 
 func (l localLog) ask(in logAsked) (logAnswer, error) {

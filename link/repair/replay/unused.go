@@ -29,7 +29,7 @@ var writtenQuery = leaders.Query[*local.Broker, leaders.None, bool]{Name: "repla
 				return nil, kafka.LeaderNotAvailable
 			}
 			stop := states.List[l.ID.Partition].Stop
-			err = log.ScanHeaders(max(stop.Offset, at.LogStart), at.LogEnd, func(b batch.Batch) error {
+			err = log.ScanHeaders(max(stop.Offset, at.BufferStart()), at.LogEnd, func(b batch.Batch) error {
 				if b.IsControl() || b.Count() == 0 || writtenWith(b, repairEpoch) {
 					return nil
 				}

@@ -133,8 +133,8 @@ var reasons = []Explained{
 	{StorageError, "This broker could not read, write or sync the log of the partition. The partition is offline. Other partitions are not affected.",
 		"A damaged partition of a mirror topic is copied from the source again automatically. For other causes, or if the source is lost, follow the " +
 			"instructions in the message (docs/offline.md)."},
-	{NoRoom, "The volume of the data directory is full. The remaining space is reserved for metadata. No records were stored.",
-		"Free or add disk space. Mirroring then continues automatically."},
+	{NoRoom, "Hawser has no room for more records. Either its volume is full, or the target of the link has not taken the records in its buffer.",
+		"Make the target work again, or free or add disk space. Mirroring then continues automatically."},
 	{DeletionsMissed, "This mirror of a compacted topic was behind its source for longer than delete.retention.ms. The source may have removed " +
 		"tombstones and transaction markers that were not mirrored. Deleted keys may still be on this cluster. If you stop the mirror now, a committed " +
 		"transaction may count as aborted, or an aborted one as committed.",

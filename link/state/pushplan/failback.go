@@ -13,7 +13,10 @@ import (
 
 // Survey is what the leader of a partition has found on both clusters, before anything is written. Ends are exclusive.
 type Survey struct {
-	Start, End  kafka.Offset // of this cluster
+	Start, End kafka.Offset // of this cluster
+	// HasFreed says that Start is a buffer start, so that the source has older records. IsFull says that the buffer has no room for newer ones.
+	HasFreed    bool `json:",omitempty"`
+	IsFull      bool `json:",omitempty"`
 	CleanedTo   kafka.Offset
 	Truncations int64
 	// Stop is where mirroring stopped, and Own where this cluster's records can begin: after the gap, if the failover left one.

@@ -153,12 +153,12 @@ func WasPaused(img *meta.Image, link kafka.TopicID, name string) bool {
 func (a Aside) ExistedAt(ms int64) bool { return a.Topic.CreatedMs <= ms && ms < a.AtMs }
 
 // Returnable lists the topics that a failover may bring back, one for each name: those that existed at asOfMs, those of an open loss,
-// those that join it, and those whose repair is not mirrored yet.
+// those that join it, those whose repair is not mirrored yet, and those that keep their successors off the standby.
 func Returnable(img *meta.Image, link kafka.TopicID, asOfMs int64) (list []Aside) {
 	taken := map[string]bool{}
 	for _, a := range SetAside(img, link) {
 		isLost := (a.Owed(img) || len(a.Awaited) > 0) && (asOfMs == 0 || a.AtMs <= asOfMs)
-		wanted := a.ExistedAt(asOfMs) || isLost || asOfMs == 0 && a.JoinsLoss(img)
+		wanted := a.ExistedAt(asOfMs) || isLost || asOfMs == 0 && a.JoinsLoss(img) || a.KeepsNameOnStandby(img)
 		_, hasRecord := a.WaitingTopic(img) // a Kafka has the topic, and it opens there without hawser's copy
 		if a.Whole != nil && a.Cause != meta.CauseSwitch && wanted && !hasRecord && !taken[a.Name] {
 			taken[a.Name] = true

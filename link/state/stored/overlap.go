@@ -249,11 +249,15 @@ func (a Aside) IsSaved() bool {
 	return !slices.ContainsFunc(a.Tails, func(t meta.Tail) bool { return !t.Saved })
 }
 
-// LacksHistory reports whether hawser's copy of a deleted topic begins at a seam, and no quarantine topic has the older records. Only the standby
-// may have them then, so its topic must stay (rule B3).
+// LacksHistory reports whether hawser's copy of a deleted topic lacks its older records, and no quarantine topic has them. Only the standby may
+// have them then, so its topic must stay (rule B3). If they do not fit on hawser, it stays until a repair has given them to the live Kafka.
 func (a Aside) LacksHistory(img *meta.Image) bool {
-	if a.Whole == nil || a.Whole.Mirror.Seam == nil {
+	if a.Whole == nil || a.Whole.Mirror.Seam == nil && !HasFreed(img, a.Topic.ID) {
 		return false
+	}
+	if a.OnlyOnKafka {
+		isDelivered := a.Settled || len(a.Awaited) > 0
+		return !isDelivered || a.Owed(img)
 	}
 	history, exists := a.HistoryOf(img)
 	return !exists || !history.IsSaved()

@@ -109,7 +109,7 @@ func (a Aside) JoinsLoss(img *meta.Image) bool {
 
 // StaysDeleted reports whether a switch deletes the topic on the Kafka that still has it, so that applications can use its name again.
 func (a Aside) StaysDeleted(img *meta.Image) bool {
-	return a.isHeldDeletion(img) && a.MayDeleteOnKafka(img) && !HasLostTopics(img, a.Link)
+	return a.isHeldDeletion(img) && a.MayDeleteOnKafka(img) && !a.OnlyOnKafka && !HasLostTopics(img, a.Link)
 }
 
 // BlocksName reports whether that deletion is due, because the Kafka is live, or a switch is making it live. The older records must be saved first.

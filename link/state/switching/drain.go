@@ -111,6 +111,9 @@ func (d *stepping) prepare(terms meta.Terms) bool {
 	sound := func(t Topic) bool { return follows(t) && !terms.MayLoseAny(t.Name) }
 	if behind := names(d.Topics, func(t Topic) bool { return sound(t) && d.Seen[t.Name].behind(nearRPO) }); len(behind) > 0 {
 		d.wait(Note{Kind: CatchingUp, Names: behind})
+		if slices.ContainsFunc(behind, func(name string) bool { return d.Seen[name].lacksRoom() }) { // waiting may never end that
+			d.Memory.Wait.Remedies = []obstacle.Remedy{obstacle.AcceptLoss}
+		}
 		return false
 	}
 	if d.awaitsNearStandby(those(d.Topics, sound)) || d.awaitsStorage() {

@@ -1,6 +1,7 @@
 package switching
 
 import (
+	"strings"
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
@@ -280,6 +281,8 @@ type Seen struct {
 	Left    *time.Duration
 }
 
+func (s Seen) lacksRoom() bool { return strings.HasPrefix(s.Problem, string(mirror.NoRoom)) }
+
 // counted returns Stranded, or nil if that is unknown.
 func (s Seen) counted() *int64 {
 	if !s.StrandedKnown {
@@ -312,6 +315,7 @@ type Local struct {
 	Unwritable      string // why one could not take records
 	Transactional   bool
 	OpenTransaction bool
+	PurgeTooLarge   bool // hawser has freed purged records, and has no room to save them
 }
 
 // Ends compares the log ends of a topic on both clusters. The lists have partitions.

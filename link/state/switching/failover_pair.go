@@ -88,8 +88,25 @@ func (f *failover) planStandby() {
 	if why := f.awaitedRepair(f.moving); why.Kind != None {
 		f.block(why)
 	}
+	f.planFreed()
 	f.planOwnTopics()
 	f.planRivals()
+}
+
+// planFreed refuses a planned switch while only the standby has records that must leave it, and that do not fit on hawser (rule U7).
+func (f *failover) planFreed() {
+	if purged := names(f.moving, func(t Topic) bool { return f.Here[t.Name].PurgeTooLarge }); len(purged) > 0 {
+		f.block(Note{Kind: PurgeTooLarge, Names: purged})
+	}
+	var recreated []string
+	for _, a := range f.returnable(0) {
+		if a.KeepsNameOnStandby(f.Image) && !a.Owed(f.Image) && !has(f.agreed.Leave, a.Name) {
+			recreated = append(recreated, a.Name)
+		}
+	}
+	if len(recreated) > 0 {
+		f.block(Note{Kind: OldTopicTooLarge, Names: recreated})
+	}
 }
 
 // awaitedRepair returns a note if the standby gets some topics only after a repair. No repair runs during a switch, so the switch must not wait.

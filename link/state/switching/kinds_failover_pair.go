@@ -8,7 +8,11 @@ var (
 		"is not possible: {{.List}}.")
 	StandbyNotReady     = kind("TOPIC_REFUSED", "The standby is not ready for {{.List}}. {{.Sentence}}")
 	StandbyAwaitsRepair = kind("STANDBY_OVERLAP", "The standby needs a new copy of {{.List}}, which only a repair can begin. {{.UseFirst `REPAIR`}}.")
-	KeepsOwnTopics      = kind("STANDBY_OWN_TOPIC", "The second Kafka had these topics of its own, so the link does not copy them to the first one: {{.List}}. "+
+	PurgeTooLarge       = kind("", "The standby keeps purged records of {{.List}}, and hawser has no room to save them. To delete them, "+
+		"{{.Use `FOLLOW_TOPICS` .OnlyTopic}}.")
+	OldTopicTooLarge = kind("", "The standby keeps {{.List}} from before the deletion, and hawser has no room to save those records. To restore them, "+
+		"{{.Use `REPAIR_TOPICS` .OnlyTopic}}. To delete them, {{.Use `FOLLOW_TOPICS` .OnlyTopic}}.")
+	KeepsOwnTopics = kind("STANDBY_OWN_TOPIC", "The second Kafka had these topics of its own, so the link does not copy them to the first one: {{.List}}. "+
 		"If they belong to the link, acknowledge STANDBY_OWN_TOPIC with 'hawser link check'.")
 	StandbyKeepsMembers = kind("STANDBY_IN_USE", "These groups still have members on the standby, so they cannot get their offsets there: {{.List}}. "+
 		"Stop those consumers, and repeat the command.")

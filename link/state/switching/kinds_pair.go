@@ -41,7 +41,7 @@ var (
 	TopicsBehindOnStandby = kind("STANDBY_BEHIND", "The standby has not caught up with {{.Count `topic`}} within the last minute: {{.List}}.")
 	TooManyCommits        = kind("TOO_MANY_COMMITS", "A partition gets more commits than hawser can copy, so the standby falls further behind with "+
 		"{{.List}}. Let the producers commit less often, or use more partitions.{{if .Yes}} It also helps to run '{{.AgentForTarget}}' beside the standby.{{end}}")
-	LeftOutOfCuts = kind("STANDBY_INCOMPLETE", "The standby goes on without {{.List}}, which hawser has not been able to mirror for over a minute. "+
+	LeftOutOfCuts = kind("STANDBY_INCOMPLETE", "The standby goes on without {{.List}}, which hawser has not been able to mirror in time. "+
 		"After a failover, transactions could be torn, and groups could have passed input whose output is missing.")
 	CutsFail = kind("STANDBY_INCOMPLETE", "Hawser cannot tell which transactions are whole, so the standby gets neither transactions nor group "+
 		"offsets. {{if .Text}}{{.Sentence}}{{else}}Its first look at them has not ended.{{end}}")

@@ -2,7 +2,6 @@ package switching
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/hawserio/hawser/internal/cause"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -120,7 +119,7 @@ func (j *judging) flowToTarget() *api.TargetFlow {
 
 // offerRoom names the copies that only serve the watch for forgotten producers, when other topics need their disk.
 func (j *judging) offerRoom() {
-	if j.count(func(t Topic) bool { return strings.HasPrefix(j.Seen[t.Name].Problem, string(mirror.NoRoom)) }) > 0 {
+	if j.count(func(t Topic) bool { return j.Seen[t.Name].lacksRoom() }) > 0 {
 		j.Details.about(MayLetGo, names(j.topics, func(t Topic) bool { return stored.OnTarget(j.link.Image, t.Rec) }))
 	}
 }

@@ -130,11 +130,20 @@ func (c moveCosts) disk() api.PlanLine {
 	if c.Bytes != nil {
 		disk = line("Disk", "Hawser stores one copy of the topics: %s.", explain.Size(*c.Bytes))
 	}
+	if c.outgrowsBuffer() {
+		disk = line("Disk", "Hawser stores %s.", explain.Size(c.buffer.limit))
+	}
 	disk.Text += c.diskCaveats()
 	return disk
 }
 
 func (c moveCosts) diskCaveats() (text string) {
+	if c.outgrowsBuffer() {
+		text = " The topics have " + explain.Size(*c.Bytes) + ", so hawser keeps only their newest records."
+	}
+	if c.isStandby || c.outgrowsBuffer() {
+		text += c.buffer.bridges(c.ifStandby("standby", "target"))
+	}
 	if tiered := c.named(func(t moveplan.MoveTopic) bool { return t.Tiered }); len(tiered) > 0 {
 		text += " Kafka does not tell what tiered storage has of " + explain.List(tiered) + ", so only a sample counts that."
 	}

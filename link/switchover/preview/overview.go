@@ -20,6 +20,9 @@ func (c moveCosts) overview() []api.PlanLine {
 	if c.Bytes != nil {
 		here = explain.Size(*c.Bytes)
 	}
+	if c.outgrowsBuffer() {
+		here = explain.Size(c.buffer.limit)
+	}
 	disk := line("Disk", "%s on hawser, and %s for each replica on the target.", here, explain.Size(c.sum.TargetBytes()))
 	if c.sum.FillerBytes > c.sum.TargetBytes()/10 {
 		disk.Text += " During the copy, each replica needs up to " + explain.Size(c.sum.FillerBytes) + " more."

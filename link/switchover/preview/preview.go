@@ -46,6 +46,8 @@ type Move struct {
 	Now      func() time.Time
 	// Room returns an error if hawser's storage cannot take that many more bytes.
 	Room func(bytes int64) error
+	// BufferLimit is the size at which hawser frees records. It is negative if there is none.
+	BufferLimit int64
 }
 
 // Plan reads both Kafkas.
@@ -79,7 +81,8 @@ func (m Move) Plan(ctx context.Context) (none api.MovePlan, _ error) {
 	w := moveWords{MoveSurvey: survey, set: set, from: settings.SourceOf(move), to: settings.SourceOf(target)}
 	w.isStandby = asked.IsPair
 	w.brokers = len(to.BrokerIDs())
-	w.fits = survey.Bytes == nil || m.Room(*survey.Bytes) == nil
+	w.buffer = m.buffer(ctx, survey.Topics)
+	w.fits = survey.Bytes == nil || w.buffer.takes(survey.Topics) || m.Room(*survey.Bytes) == nil
 	if !w.isStandby {
 		w.fence = m.fenceWords(ctx)
 	}
@@ -138,6 +141,7 @@ type moveWords struct {
 	push.MoveSurvey
 	set      settings.Settings
 	from, to api.LinkCluster
+	buffer   buffer
 	fits     bool   // on the disk
 	brokers  int    // of the target
 	fence    string // what happens to the source of a move

@@ -26,6 +26,9 @@ func (r *Runner) askHere(ctx context.Context, job Job) error {
 	job.Facts.Here = map[string]switching.Local{}
 	for _, m := range mirrors {
 		here := switching.Local{Known: states.Complete(m.Topic)}
+		if s := m.Rec.Spared; s != nil && stored.HasFreed(job.State.Image, m.Topic.ID) {
+			here.PurgeTooLarge = !r.Broker.Partitions.FitsBesideBuffers(s.Bytes)
+		}
 		if full != nil {
 			here.Unwritable = "Its disk is full."
 		}

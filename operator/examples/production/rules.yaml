@@ -219,13 +219,20 @@ spec:
           annotations:
             summary: 'Prometheus finds no broker of {{ $labels.cluster }} {{ $labels.namespace }} {{ $labels.service }} any more'
             description: Its pods have no node, or it was stopped or deleted. If that is intended, silence this alert. It ends after 1 day.
+        - alert: HawserBufferFull
+          expr: hawser_buffer_full_partitions > 0
+          for: 1m
+          labels: {severity: critical}
+          annotations:
+            summary: 'The buffer of {{ $labels.instance }} is full, so new records of {{ $value }} partitions are only on the source'
+            description: The target takes no records, or fewer than the source gets. To see why, run `hawser link status`. To bridge a longer time, enlarge the volume.
         - alert: HawserDiskFilling
           expr: hawser_disk_free_bytes / hawser_disk_size_bytes < 0.1
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: 'Only {{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is free'
-            description: When it is full, producers and mirror topics stop. Enlarge the disk, or lower the retention of large topics. In a move, you can also delete hawser's copies of moved topics.
+            description: When it is full, producers and mirror topics stop. Enlarge the disk, or lower the retention of large topics.
         - alert: HawserPartitionOutOfService
           expr: hawser_partitions{state="out of service"} > 0
           labels: {severity: critical}

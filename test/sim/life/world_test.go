@@ -39,7 +39,7 @@ const (
 var parts = []func(*world){asideVerbs, hiddenLogVerbs, neighborVerbs, clockVerbs, hawserVerbs, kafkaVerbs, clientVerbs, operatorVerbs, networkVerbs, distanceVerbs, judgeRecords, judgeGroups, judgeWriters,
 	judgeFootprint, shapeVerbs, historyVerbs, slowBrokerVerbs, restrictionVerbs,
 	judgeRestored, judgeFillers, flinkVerbs, releaseVerbs, shopVerbs, targetVerbs, lostVerbs, accessVerbs, copyVerbs, movedGroupVerbs, groupConfigVerbs,
-	pairVerbs}
+	pairVerbs, judgeBuffer}
 
 // verb carries out a line, and returns what it shows. args are the words after its name.
 type verb func(args []string) (string, error)

@@ -255,6 +255,7 @@ var cases = map[string]row{
 	"HawserLinkNotReady":            {one("hawser_link_findings", always(2), on("severity", "ERROR")...), one("hawser_link_findings", always(2), on("severity", "WARNING")...)},
 	"HawserNoStandby":               {one("hawser_link_protected", always(0), on("state", "FAILED_OVER")...), append(one("hawser_link_protected", always(0), on("state", "NOT_PROTECTED")...), chore(always(1))...)},
 	"HawserStandbyIncomplete":       {chore(always(1)), chore([]float64{1, gone})},
+	"HawserBufferFull":              {one("hawser_buffer_full_partitions", always(2)), one("hawser_buffer_full_partitions", always(0))},
 	"HawserPartitionOutOfService":   {one("hawser_partitions", brief(1), "state", "out of service"), one("hawser_partitions", always(9), "state", "open")},
 	"HawserSlowDisk":                {buckets(50), buckets(0)},
 	"HawserCertificateExpires":      {one("hawser_certificate_end_seconds", always(1), "of", "listener SSL"), one("hawser_certificate_end_seconds", always(4e9), "of", "listener SSL")},
