@@ -51,6 +51,14 @@ func startTwoKafkas(t *testing.T) *twoKafkas {
 
 // beginMove returns when the target has a copy of three records.
 func (k *twoKafkas) beginMove(t *testing.T, release string, h *Hawser) *heldMove {
+	m := k.newTopic(t, release, h)
+	m.run("link create move --yes --auto-mirror " + m.topic + " --sync-groups " + m.topic + " --config promote.quiet.ms=300,consumer.offset.sync.ms=1000" +
+		m.connections())
+	m.releasedSays("link status move", "Can move now: "+m.topic)
+	return m
+}
+
+func (k *twoKafkas) newTopic(t *testing.T, release string, h *Hawser) *heldMove {
 	k.topics++
 	hold := func(k *Kafka) heldKafka {
 		return heldKafka{Kafka: k, client: producerFor(t, k.Bootstrap()), line: NewProxy(t, k.Bootstrap())}
@@ -59,11 +67,12 @@ func (k *twoKafkas) beginMove(t *testing.T, release string, h *Hawser) *heldMove
 	CreateTopics(t, m.from.client, m.topic)
 	allowOn(t, m.from.client, kadm.NewACLs().Topics(m.topic), "bob", kadm.OpRead, kadm.OpWrite)
 	produce(t, m.from.client, texts(m.topic, "old", 0, 3)...)
-	m.run("link create move --yes --auto-mirror " + m.topic + " --sync-groups " + m.topic + " --config promote.quiet.ms=300,consumer.offset.sync.ms=1000" +
-		" --source-bootstrap-server " + m.from.Bootstrap() + " --config " + m.from.viaLine() +
-		" --target-bootstrap-server " + m.to.Bootstrap() + " --target-config " + m.to.viaLine())
-	m.releasedSays("link status move", "Can move now: "+m.topic)
 	return m
+}
+
+func (m *heldMove) connections() string {
+	return " --source-bootstrap-server " + m.from.Bootstrap() + " --config " + m.from.viaLine() +
+		" --target-bootstrap-server " + m.to.Bootstrap() + " --target-config " + m.to.viaLine()
 }
 
 func (k heldKafka) viaLine() string {
@@ -77,11 +86,13 @@ func (m *heldMove) delayLines(delay time.Duration) {
 	m.to.line.delay.Store(int64(delay))
 }
 
-func (m *heldMove) check() {
+func (m *heldMove) check() { m.allowLines("move") }
+
+func (m *heldMove) allowLines(link string) {
 	m.delayLines(0)
 	m.from.line.Allow()
 	m.to.line.Allow()
-	m.h.waitSays("link list", "move")
+	m.h.waitSays("link list", link)
 }
 
 func (m *heldMove) finish() { m.finishes() }
