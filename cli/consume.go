@@ -10,11 +10,15 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/hawserio/hawser/kafka"
 )
+
+var errFreed = errors.New("read: POLICY_VIOLATION. On a mirror topic, that means that hawser has freed these records, because its disk is only " +
+	"a buffer. Read them from the source or the target of its link")
 
 // consumeFlags are the flags of `consume`.
 type consumeFlags struct {
@@ -216,6 +220,9 @@ func (r *consuming) run(ctx context.Context) error {
 			continue
 		}
 		last = time.Now()
+		if errors.Is(fetches.Err(), kerr.PolicyViolation) { // the response to a fetch has no text
+			return errFreed
+		}
 		if err := fetches.Err0(); err != nil {
 			return fmt.Errorf("read: %w", err)
 		}
