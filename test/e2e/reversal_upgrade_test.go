@@ -41,16 +41,19 @@ func (k *twoKafkas) beginPair(t *testing.T, release string, h *Hawser) heldRever
 }
 
 func (r heldReversal) holdIn(stage string) {
-	r.delayLines(50 * time.Millisecond)
-	r.run("link failover prod --yes")
+	r.delayLines(150 * time.Millisecond)
+	r.run("link failover prod --yes --no-wait")
+	eventually.Within(r.t, pushPatience, "the standby is live", func() (bool, string) { return r.isWritable(r.to), "" })
 	switch stage {
 	case "replaced":
-		r.releasedSays("link describe prod", r.to.Bootstrap())
+		r.releasedSays("mirror list --link prod", "ACTIVE")
 	case "protected":
 		r.releasedSays("link status prod", "PROTECTED. "+r.to.Bootstrap()+" is live")
 	}
 	r.from.line.Refuse()
 	r.to.line.Refuse()
+	status, _ := r.released("link status prod").CombinedOutput() // the exit code is a part of the answer
+	r.t.Logf("The release is held with the status %s", status)
 	produce(r.t, r.to.client, texts(r.topic, "new", 0, 2)...)
 	commit(r.t, r.to.client, r.topic, r.topic, 1) // before the seam
 }
