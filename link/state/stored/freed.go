@@ -96,8 +96,7 @@ func AwaitsPush(img *meta.Image, rec *meta.Mirror) bool {
 func awaitsComparison(img *meta.Image, rec *meta.Mirror, p *meta.Push) bool {
 	link := img.Links[rec.Link]
 	isContinued := Running(p) && p.Merged().Continued || CopyOn(link, rec.SourceTopic) != nil
-	beginsAtTargetsEnd := IsPair(link) && rec.Seam != nil && !rec.Seam.Broken
-	return isContinued && !beginsAtTargetsEnd || IsHidden(link) || ReturnRuns(ReturnOf(img, rec.Link, rec.SourceTopic))
+	return isContinued || IsHidden(link) || ReturnRuns(ReturnOf(img, rec.Link, rec.SourceTopic))
 }
 
 // BufferStart returns the offset at which hawser's copy of a whole topic begins in a partition, or 0 if it lacks nothing.
