@@ -173,6 +173,7 @@ func (p *Partitions) clone() *Partitions {
 			e.Frozen = &frozen
 		}
 		e.KnownEnds = slices.Clone(e.KnownEnds)
+		e.FreedMarkers = slices.Clone(e.FreedMarkers)
 		e.Cuts = slices.Clone(e.Cuts)
 		for j := range e.Cuts {
 			e.Cuts[j].Dead = slices.Clone(e.Cuts[j].Dead)

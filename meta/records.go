@@ -88,10 +88,12 @@ type Partition struct {
 	// log start are dropped.
 	Jumps []Jump `json:"jumps,omitempty"`
 	// Freed has the records that only the target of the link has, from the log start to the buffer start (rule U1). RefilledMs is the Unix time in
-	// ms at which the log was last emptied to fetch such records again (rule U5). Both need Level, and so does KnownEnds.
+	// ms at which the log was last emptied to fetch such records again (rule U5). Both need Level, and so do the next two fields.
 	Freed      OffsetRange `json:"freed,omitzero"`
 	RefilledMs int64       `json:"refilled_ms,omitempty"`
 	KnownEnds  []KnownEnd  `json:"known_ends,omitempty"`
+	// FreedMarkers has the last transaction markers below the buffer start, the oldest first (rule U8).
+	FreedMarkers []FreedMarker `json:"freed_markers,omitempty"`
 	// Lineage is who minted the epochs of this log (rule T4), rising.
 	Lineage []Lineage `json:"lineage,omitempty"`
 	// Home is the id of the log in the store: zero for the topic's own, or that of the copy that has replaced it (rule T3). Left is the
@@ -117,6 +119,12 @@ type KnownEnd struct {
 	Producer kafka.ProducerID `json:"producer"`
 	First    kafka.Offset     `json:"first"`
 	Aborted  bool             `json:"aborted,omitempty"`
+}
+
+// FreedMarker is a transaction marker that the log no longer has. AtMs is its timestamp.
+type FreedMarker struct {
+	Producer kafka.ProducerID `json:"producer"`
+	AtMs     int64            `json:"at_ms"`
 }
 
 // HasFreed reports whether the log lacks records above its log start.

@@ -37,12 +37,12 @@ func freedRange(from, to kafka.Offset) (none meta.OffsetRange) {
 }
 
 // storeFreed changes that range in the entry, unless the partition has had a transition since a generation. It needs the transition lock.
-func (p *Partition) storeFreed(generation int64, from, to kafka.Offset) error {
+func (p *Partition) storeFreed(generation int64, from, to kafka.Offset, markers []meta.FreedMarker) error {
 	c := &change{p: p, mutate: func(now meta.Partition) (meta.Partition, error) {
 		if now.Generation != generation {
 			return now, ErrStale
 		}
-		now.Freed = freedRange(from, to)
+		now.Freed, now.FreedMarkers = freedRange(from, to), markers
 		return now, nil
 	}}
 	p.owner.storer.store([]*change{c})
@@ -76,9 +76,13 @@ func (p *Partition) free(generation int64, bytes int64, below kafka.Offset) erro
 	if splitsSegment {
 		to = below
 	}
-	err := p.tryTransition(generation, func() error {
+	markers, err := p.markersFreedAt(to)
+	if err != nil {
+		return err
+	}
+	err = p.tryTransition(generation, func() error {
 		at := p.Offsets()
-		if err := p.storeFreed(generation, at.LogStart, max(to, at.BufferStart())); err != nil {
+		if err := p.storeFreed(generation, at.LogStart, max(to, at.BufferStart()), markers); err != nil {
 			return err
 		}
 		return p.moveLogStart(to)
@@ -161,5 +165,5 @@ func (p *Partition) SetFreedFrom(ctx context.Context, start kafka.Offset) error 
 	if err := p.moveLogStart(at.BufferStart()); err != nil { // the entry may be ahead of the log
 		return err
 	}
-	return p.storeFreed(at.Generation, start, at.BufferStart())
+	return p.storeFreed(at.Generation, start, at.BufferStart(), p.Entry().FreedMarkers)
 }

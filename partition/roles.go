@@ -56,7 +56,7 @@ func (p *Partition) JumpTo(ctx context.Context, generation int64, offset kafka.O
 			}
 		}
 		if !keep {
-			now.Freed = meta.OffsetRange{}
+			now.Freed, now.FreedMarkers = meta.OffsetRange{}, nil
 		}
 		now.Jumps = append(jumps, meta.Jump{From: from, To: offset, Reset: !keep})
 		now.Jumps = now.Jumps[max(0, len(now.Jumps)-jumpsMax):]
@@ -180,6 +180,9 @@ func (c truncation) apply(now meta.Partition) meta.Partition {
 	now.Generation++
 	at := c.at
 	now.Cutting = &at
+	if at < now.Freed.To {
+		now.FreedMarkers = nil
+	}
 	now.Freed, now.KnownEnds = freedRange(now.Freed.From, min(now.Freed.To, at)), nil
 	// The reconciler may have published an epoch since the plan, and so shown more records.
 	visible := c.visible || now.Epoch > c.epoch

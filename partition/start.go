@@ -73,7 +73,7 @@ func (p *Partition) FollowLogStart(ctx context.Context, generation int64, source
 // store.
 func (p *Partition) moveStart(to kafka.Offset) error {
 	if at := p.Offsets(); at.FreedTo > 0 && to > at.LogStart {
-		if err := p.storeFreed(at.Generation, to, at.FreedTo); err != nil {
+		if err := p.storeFreed(at.Generation, to, at.FreedTo, p.Entry().FreedMarkers); err != nil {
 			return err
 		}
 	}

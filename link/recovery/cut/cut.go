@@ -44,6 +44,8 @@ type Log struct {
 	Gaps []Gap `json:",omitempty"`
 	// AtSeam says that the runs begin where a standby ended. It has the earlier transactions, however recent they are.
 	AtSeam bool `json:"-"`
+	// Freed is empty unless the runs begin at the buffer start, and later than was asked for.
+	Freed Freed `json:",omitzero"`
 	// AheadMs is the time up to which the partition was mirrored, if that went on for more than HealthyMs after the slowest one. Otherwise it is 0.
 	AheadMs int64 `json:"-"`
 	// Pushed is the offset below which a standby has the records, and cannot take them back.
@@ -127,6 +129,7 @@ type transaction struct {
 	dropped   bool
 	torn      bool                 // it cannot be whole, whatever is removed for others
 	excused   bool                 // it stays although it is torn
+	freed     bool                 // a partition has freed its records
 	kept      bool                 // it stays in any case, because a standby has it
 	cause     kafka.TopicPartition // of a dropped one, as in Part.WaitsFor
 }
@@ -294,6 +297,9 @@ func (d *deciding) lacksInput(t *transaction, c Consumed) bool {
 func (d *deciding) drop(t *transaction) {
 	t.dropped = true
 	if t.settled && (t.unknown || len(t.runs) < len(t.partitions)) { // it has records that were not read
+		d.unproven[t.id] = true
+	}
+	if slices.ContainsFunc(t.partitions, func(tp kafka.TopicPartition) bool { return t.runs[tp] == nil && d.mayBeFreed(t, tp) }) {
 		d.unproven[t.id] = true
 	}
 	for tp, r := range t.runs {

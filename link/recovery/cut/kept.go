@@ -15,8 +15,9 @@ func (d *deciding) keepPushed() {
 	for _, list := range d.byID {
 		isKept := false
 		for _, t := range slices.Backward(list) {
+			isKept = isKept || t.freed
 			for tp, r := range t.runs {
-				isKept = isKept || r.First < r.Next && r.First < d.Logs[tp].Pushed
+				isKept = isKept || r.First < r.Next && r.First < max(d.Logs[tp].Pushed, d.Logs[tp].Freed.To)
 			}
 			t.kept = isKept
 		}

@@ -61,8 +61,11 @@ func (d *deciding) match(tp kafka.TopicPartition, log Log) {
 		epoch    int16
 	}
 	markers := map[instance][]*Run{}
+	firstRuns := map[kafka.ProducerID]*Run{}
 	for i := range log.Runs {
-		if r := &log.Runs[i]; r.Commit && d.producers[r.Producer] != nil {
+		r := &log.Runs[i]
+		firstRuns[r.Producer] = cmp.Or(firstRuns[r.Producer], r)
+		if r.Commit && d.producers[r.Producer] != nil {
 			markers[instance{r.Producer, r.Epoch}] = append(markers[instance{r.Producer, r.Epoch}], r)
 		}
 	}
@@ -78,6 +81,9 @@ func (d *deciding) match(tp kafka.TopicPartition, log Log) {
 		}
 	}
 	for who, runs := range markers {
+		if isFirst := firstRuns[who.producer] == runs[0]; isFirst && len(commits[who]) > 0 {
+			log.Freed.restoreRecords(runs[0])
+		}
 		pairing{deciding: d, producer: d.producers[who.producer], tp: tp, commits: commits[who], whole: log.Whole && !log.AtSeam}.pairAll(runs)
 	}
 }
@@ -167,7 +173,7 @@ func (p pairing) mayBeBefore(t *transaction) bool {
 	if p.recentBefore {
 		return t.closedMs != math.MaxInt64
 	}
-	return t.settled && !p.whole
+	return t.settled && !p.whole || p.mayBeFreed(t, p.tp)
 }
 
 func (p pairing) give(r *Run, t *transaction) { t.runs[p.tp], p.producer.of[r] = r, t }

@@ -22,13 +22,17 @@ import (
 // which gap has the marker, so the transaction waits for the reader of the later gap. And State.Overtaken is unknown after a restart, or while a
 // partition is left out or has never caught up. A standby may have the transaction by then, so a failover relies on Log.Pushed (see kept.go).
 
-// passMissing finds the markers that are before a seam or in a gap. A marker cannot arrive any more if its log has that of a later transaction of
-// the same ID, or has caught up since the transaction ended.
+// passMissing finds the markers that were freed, or are before a seam or in a gap. A marker cannot arrive any more if its log has that of a
+// later transaction of the same ID, or has caught up since the transaction ended.
 func (d *deciding) passMissing() {
 	for _, list := range d.byID {
 		laterMarkers := map[kafka.TopicPartition]kafka.Offset{}
 		for _, t := range slices.Backward(list) {
 			t.partitions = slices.DeleteFunc(t.partitions, func(tp kafka.TopicPartition) (isOnStandby bool) {
+				if t.runs[tp] == nil && d.isFreed(t, tp) {
+					t.freed = true
+					return true
+				}
 				below, hasLater := laterMarkers[tp]
 				canArrive := !hasLater && !t.overtaken
 				if t.runs[tp] != nil || canArrive {

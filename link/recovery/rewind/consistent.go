@@ -258,7 +258,7 @@ func (c *consistent) read(ctx context.Context) error {
 			c.sources[m.Rec.SourceTopic] = true
 			for p, log := range logs[m.Topic.ID] {
 				log.AheadMs = c.aheadMs(m.Topic.ID, p)
-				onStandbyBelow := max(stored.SeamStart(m.Rec.Seam, p), c.plan.Now.Live[m.Topic.ID][p].FreedTo)
+				onStandbyBelow := max(stored.SeamStart(m.Rec.Seam, p), log.Freed.To)
 				log.AtSeam = c.rq.Standby != nil && asked.Spans[m.Topic.ID][p].From < onStandbyBelow
 				if pushed := cmp.Or(c.rq.Standby, &Standby{}).Pushed[m.Topic.ID]; int(p) < len(pushed) && !plant.On("cut-below-standby") {
 					log.Pushed = pushed[p]

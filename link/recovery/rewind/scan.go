@@ -137,9 +137,16 @@ func (r *runs) add(b batch.Batch, count func() error) (int, error) {
 	return i, nil
 }
 
-var runsQuery = scanQuery("rewind.runs", func(ctx context.Context, p *partition.Partition, s span, _ scanAsked,
+var runsQuery = scanQuery("rewind.runs", func(ctx context.Context, p *partition.Partition, s span, in scanAsked,
 	count func() error) (cut.Log, error) {
 	found := newRuns(p, s)
+	// If the partition frees more records from now on, the scan fails. So these markers are the last ones before the runs.
+	if entry, id := p.Entry(), p.ID(); in.Spans[id.Topic][id.Partition].From < entry.Freed.To {
+		found.Freed.To = entry.Freed.To
+		for _, m := range entry.FreedMarkers {
+			found.Freed.Markers = append(found.Freed.Markers, cut.Marker(m))
+		}
+	}
 	if !slices.ContainsFunc(p.Producers(), partition.Producer.Transactional) {
 		return found.Log, nil
 	}
