@@ -82,13 +82,23 @@ type buffer struct {
 	// granted is nil until the first look. room is what is left of granted.Room.
 	granted atomic.Pointer[grant]
 	room    atomic.Int64
-	// wholeUntilMs is the Unix time in ms until which the partition is no buffer.
-	wholeUntilMs atomic.Int64
+	// whole is nil unless a comparison has lifted the limit.
+	whole atomic.Pointer[exemption]
 
 	// Only the looks use these. old and next are the compared offsets at the last two turns of recentFor.
 	old, next kafka.Offset
 	turnedAt  time.Time
 	aligned   alignment
+}
+
+// exemption ends at a time, or when the last stable offset has reached an offset.
+type exemption struct {
+	until time.Time
+	upTo  kafka.Offset
+}
+
+func (e *exemption) holds(now time.Time, at Offsets) bool {
+	return e != nil && now.Before(e.until) && at.LastStable < e.upTo
 }
 
 type grant struct {
@@ -138,9 +148,9 @@ func (p *Partition) useRoom(bytes int64) {
 	}
 }
 
-// KeepWhole lets a buffer grow beyond its share for some time, because a comparison needs all of its records at once.
-func (p *Partition) KeepWhole(d time.Duration) {
-	p.buffer.wholeUntilMs.Store(p.now().Add(d).UnixMilli())
+// KeepWhole lets a buffer grow beyond its share for some time, because a comparison needs all records below an offset at once.
+func (p *Partition) KeepWhole(d time.Duration, upTo kafka.Offset) {
+	p.buffer.whole.Store(&exemption{p.now().Add(d), upTo})
 	wakeup.Send(p.owner.buffers.wakes)
 }
 
@@ -220,7 +230,7 @@ func (o *Owner) measureBuffers(of Buffers) (list []*measured) {
 	now := o.cfg.Now()
 	for _, p := range o.all(nil) {
 		compared, isBuffer := of.Compared(p.id)
-		if !isBuffer || p.Err() != nil || now.UnixMilli() < p.buffer.wholeUntilMs.Load() {
+		if !isBuffer || p.Err() != nil || p.buffer.whole.Load().holds(now, p.Offsets()) {
 			p.buffer.granted.Store(&unlimited)
 			continue
 		}

@@ -27,22 +27,19 @@ func Full(ctx context.Context, b *local.Broker, mirrors ...stored.Mirror) (full 
 	return full
 }
 
-// wholeFor outlasts the pause between two requests of a comparison, and the question between its dry run and its command.
-const wholeFor = 10 * time.Minute
-
-var keepWholeQuery = Query[*local.Broker, None, None]{"partitions.keep-whole",
-	func(_ context.Context, _ *local.Broker, led []Led, _ None) ([]None, error) {
+var keepWholeQuery = Query[*local.Broker, time.Duration, None]{"partitions.keep-whole",
+	func(_ context.Context, _ *local.Broker, led []Led, d time.Duration) ([]None, error) {
 		return Each(led, func(l Led) (none None) {
 			if p, err := l.Log(); err == nil {
-				p.KeepWhole(wholeFor)
+				p.KeepWhole(d, math.MaxInt64)
 			}
 			return none
 		}), nil
 	}}
 
 // KeepWhole lets mirror topics take more than their share of the buffer for a while, and keeps them from freeing records.
-func KeepWhole(ctx context.Context, b *local.Broker, mirrors []stored.Mirror) {
-	_, _ = keepWholeQuery.Ask(ctx, b, Of(mirrors...), None{}) // the caller's next request asks again
+func KeepWhole(ctx context.Context, b *local.Broker, mirrors []stored.Mirror, d time.Duration) {
+	_, _ = keepWholeQuery.Ask(ctx, b, Of(mirrors...), d) // the caller's next request asks again
 }
 
 // entriesAtOnce is how many partitions store their entries together.

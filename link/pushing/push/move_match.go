@@ -74,7 +74,7 @@ func (e *execution) unmirrored(ctx context.Context, list []*foundTopic) (names [
 	if len(active) == 0 {
 		return nil
 	}
-	leaders.KeepWhole(ctx, e.broker, active)
+	leaders.KeepWhole(ctx, e.broker, active, writer.MatchKept)
 	caughtUp := map[kafka.TopicID]bool{}
 	for _, m := range slices.Concat(e.link.CaughtUpOnceOver(ctx, active[0].Rec.Link, active), ReachedSeams(ctx, e.broker, active)) {
 		caughtUp[m.Topic.ID] = true

@@ -91,10 +91,15 @@ func (r *preparer) compareRound(ctx context.Context, jobs []*job, found map[stri
 	img := r.broker.Metadata.Image()
 	asked := writer.SurveyAsked{Login: logins.Login{}, Topics: map[kafka.TopicID]writer.Surveyed{}}
 	var ranges []leaders.Range
+	var tables []stored.Mirror
 	for _, j := range jobs {
 		m, there := img.Mirrors[j.Topic], found[j.Target.Name]
 		isTable := configplan.Compacts(j.topic.Configs[configplan.CleanupPolicy]) || configplan.Compacts(there.Configs[configplan.CleanupPolicy])
-		if m == nil || isTable && !j.live.first.mirrored { // only later records explain the values that compaction has removed
+		if m == nil {
+			continue
+		}
+		if isTable && !j.live.first.mirrored { // only later records explain the values that compaction has removed
+			tables = append(tables, stored.NewMirror(m, j.topic))
 			continue
 		}
 		if len(j.live.matches) != int(j.topic.Partitions) {
@@ -109,6 +114,7 @@ func (r *preparer) compareRound(ctx context.Context, jobs []*job, found map[stri
 			}
 		}
 	}
+	leaders.KeepWhole(ctx, r.broker, tables, writer.MatchPause)
 	answers, missing := writer.MatchQuery.Ask(ctx, r.leader, ranges, asked)
 	for _, j := range jobs {
 		for p, before := range j.live.matches {

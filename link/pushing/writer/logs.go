@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/hawserio/hawser/commitlog"
 	"github.com/hawserio/hawser/kafka"
@@ -27,6 +28,7 @@ type log interface {
 	Entry() meta.Partition
 	Released() kafka.Offset
 	SourceStart() kafka.Offset
+	KeepWhole(d time.Duration, upTo kafka.Offset)
 	HeaderAt(at kafka.Offset) (batch.Batch, error)
 	SearchBelow(ms int64, below kafka.Offset) (commitlog.TimedOffset, error)
 	Committed(from kafka.Offset, maxBytes int, room []byte) (batch.Batches, []kafka.Aborted, error)

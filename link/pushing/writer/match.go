@@ -24,8 +24,12 @@ import (
 
 // Before a move continues a topic that no record knows, the leaders compare all of it (rule F31). They only read.
 
-// matchKept is how long a leader remembers a comparison that nobody asks for. So a command need not repeat the work of its dry run.
-const matchKept = 10 * time.Minute
+const (
+	// MatchKept is how long a leader remembers a comparison that nobody asks for. So a command need not repeat the work of its dry run.
+	MatchKept = 10 * time.Minute
+	// MatchPause is the longest usual time between two rounds of a standby's comparison.
+	MatchPause = 10 * RoundTime
+)
 
 // Match is how far that comparison is in one partition.
 type Match struct {
@@ -88,7 +92,7 @@ func (ms *matches) of(id kafka.PartitionID, now time.Time) *matching {
 func (ms *matches) forget(now time.Time) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	maps.DeleteFunc(ms.parts, func(_ kafka.PartitionID, m *matching) bool { return now.Sub(m.askedAt) > matchKept })
+	maps.DeleteFunc(ms.parts, func(_ kafka.PartitionID, m *matching) bool { return now.Sub(m.askedAt) > MatchKept })
 }
 
 // MatchQuery compares for one round. It uses Target, Compacted, SkipsHistory and the kept records of each topic.
@@ -148,6 +152,7 @@ func (r *matchRound) run(ctx context.Context, part leaders.Led, open dial, login
 	case logs.isAhead && !r.OfStandby:
 		f.Refusal = fmt.Sprintf(endsLater, f.Target.End, end)
 	case logs.isAhead && !r.HasCaughtUp:
+		own.KeepWhole(MatchPause, f.Target.End) // a full buffer gets room only after this comparison
 		return nil
 	case f.Target.Stable < f.Target.High:
 		f.Refusal, f.Passes = fmt.Sprintf("the target has an open transaction from offset %d on. Stop its producer, and wait until it has ended. %s",

@@ -86,17 +86,19 @@ func WasRefilled(img *meta.Image, topic kafka.TopicID) bool {
 	return entries != nil && slices.ContainsFunc(entries.List, func(p meta.Partition) bool { return p.RefilledMs != 0 })
 }
 
-// AwaitsPush reports whether the target takes no records of a mirror topic, because its push has not begun, or has ended.
+// AwaitsPush reports whether the target takes no records of a mirror topic, because its push has not begun, has ended, or waits for a
+// new copy.
 func AwaitsPush(img *meta.Image, rec *meta.Mirror) bool {
 	target := TargetOf(img, rec.Link)
-	return target != nil && !Running(img.Pushes[meta.PushID(target.ID, rec.Topic)])
+	return target != nil && (rec.Overlap != nil || !Running(img.Pushes[meta.PushID(target.ID, rec.Topic)]))
 }
 
 // awaitsComparison reports whether the target has the topic already, so that hawser must first mirror all of it up to the target's end.
+// The comparison with the standby of a pair asks for its room by itself, so the limit holds while that Kafka is down.
 func awaitsComparison(img *meta.Image, rec *meta.Mirror, p *meta.Push) bool {
 	link := img.Links[rec.Link]
 	isContinued := Running(p) && p.Merged().Continued || CopyOn(link, rec.SourceTopic) != nil
-	return isContinued || IsHidden(link) || ReturnRuns(ReturnOf(img, rec.Link, rec.SourceTopic))
+	return isContinued && !IsPair(link) || IsHidden(link) || ReturnRuns(ReturnOf(img, rec.Link, rec.SourceTopic))
 }
 
 // BufferStart returns the offset at which hawser's copy of a whole topic begins in a partition, or 0 if it lacks nothing.

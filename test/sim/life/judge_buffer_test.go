@@ -2,7 +2,9 @@ package life
 
 import (
 	"fmt"
+	"math/bits"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -14,19 +16,27 @@ import (
 
 const bufferConfig = "hawser.buffer.bytes"
 
-// judgeBuffer wants the target to have had each offset that hawser frees. Half of the twins get a limit, and HAWSER_BUFFER gives every world one.
+// judgeBuffer wants the target to have had each offset that hawser frees. roomJudge has the rules for reads, the limit and waits. The judges of
+// deletions look only at the Kafkas and the quarantine topics, so they also cover freed records.
+//
+// Half of the twins get a limit, and HAWSER_BUFFER gives every world one.
 func judgeBuffer(w *world) {
 	// The story of slow brokers times the healthy partitions. With a full buffer, their transactions rightly wait for the others (rule U3).
 	isTwin := strings.HasPrefix(w.t.Name(), "TestTwinsOf") && !strings.HasSuffix(w.t.Name(), "/brokers")
 	if limit := os.Getenv("HAWSER_BUFFER"); limit != "" {
 		w.hawser.settings[bufferConfig] = limit
-	} else if isTwin && w.seed%2 == 0 {
+	} else if isTwin && bits.OnesCount64(w.seed)%2 == 1 { // the stories choose by the remainders of the seed
 		w.hawser.settings[bufferConfig] = "20000"
 	}
 	ends := &highestEnds{w: w, byPartition: map[kafka.PartitionID]kafka.Offset{}}
+	room := &roomJudge{w: w}
 	w.afterLine = append(w.afterLine, func() {
-		if w.hawser.settings[bufferConfig] != "" {
+		limit, _ := strconv.ParseInt(w.hawser.settings[bufferConfig], 10, 64)
+		if limit > 0 {
 			ends.look(w.image())
+		}
+		if limit > 0 && w.hawser.process != nil {
+			room.look(limit)
 		}
 	})
 	w.onStored = append(w.onStored, func(before, after *meta.Image) {
