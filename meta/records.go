@@ -121,10 +121,13 @@ type KnownEnd struct {
 	Aborted  bool             `json:"aborted,omitempty"`
 }
 
-// FreedMarker is a transaction marker that the log no longer has. AtMs is its timestamp.
+// FreedMarker is the end of a transaction in the freed records.
 type FreedMarker struct {
 	Producer kafka.ProducerID `json:"producer"`
-	AtMs     int64            `json:"at_ms"`
+	// AtMs is the timestamp of the marker, or 0 if only records were freed, and the marker follows the buffer start.
+	AtMs int64 `json:"at_ms,omitempty"`
+	// HasRecords is false if the transaction was aborted, or has written nothing to the partition.
+	HasRecords bool `json:"has_records,omitempty"`
 }
 
 // HasFreed reports whether the log lacks records above its log start.

@@ -9,7 +9,7 @@ import (
 )
 
 // freedMarkersKept is small, because all partitions of a topic share one record. The time of the last marker already covers most transactions.
-const freedMarkersKept = 4
+const freedMarkersKept = 8
 
 // markersFreedAt returns the entry's FreedMarkers for a new buffer start. A cut could otherwise not tell a freed marker from one that has not
 // arrived yet (rule U8).
@@ -19,10 +19,26 @@ func (p *Partition) markersFreedAt(start kafka.Offset) ([]meta.FreedMarker, erro
 		return list, nil
 	}
 	err := p.ScanHeaders(p.Offsets().BufferStart(), start, func(b batch.Batch) error {
-		if _, _, isMarker := b.Marker(); isMarker {
-			list = append(list[max(len(list)+1-freedMarkersKept, 0):], meta.FreedMarker{Producer: b.ProducerID(), AtMs: b.MaxTimestamp()})
-		}
+		list = withFreedBatch(list, b)
 		return nil
 	})
 	return list, err
+}
+
+// withFreedBatch keeps three entries for a producer: its open transaction, its last commit with records, and its last other marker.
+func withFreedBatch(list []meta.FreedMarker, b batch.Batch) []meta.FreedMarker {
+	marker, _, isMarker := b.Marker()
+	if !b.IsTransactional() || b.IsControl() && !isMarker {
+		return list
+	}
+	open := meta.FreedMarker{Producer: b.ProducerID(), HasRecords: true}
+	next := open
+	if isMarker {
+		next.AtMs, next.HasRecords = b.MaxTimestamp(), marker == batch.Commit && slices.Contains(list, open)
+	}
+	list = slices.DeleteFunc(list, func(old meta.FreedMarker) bool {
+		isReplaced := isMarker && old.Producer == next.Producer && old.HasRecords == next.HasRecords
+		return old == open || isReplaced
+	})
+	return append(list[max(len(list)+1-freedMarkersKept, 0):], next)
 }

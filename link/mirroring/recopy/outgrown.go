@@ -16,7 +16,7 @@ import (
 // outgrows reports whether a copy of a topic would take the space that the buffers need.
 func (c *Runner) outgrows(ctx context.Context, m stored.Mirror) bool {
 	img := c.broker.Metadata.Image()
-	if stored.HasFreed(img, m.Topic.ID) || stored.WasRefilled(img, m.Topic.ID) {
+	if stored.HasFreed(img, m.Topic.ID) || stored.LastRefillMs(img, m.Topic.ID) != 0 {
 		return true
 	}
 	if !stored.NeedsHistory(m.Rec) || m.Rec.Recopy == nil {

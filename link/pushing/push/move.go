@@ -229,10 +229,13 @@ func (r *Runner) beginMove(ctx context.Context) {
 	outcomes, err := r.Command(bounded, cmd)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	soon := r.broker.Now().Add(time.Second - beginAgain)
 	for i, m := range list {
 		switch out := outcomes[i]; {
 		case err != nil: // it is no fault of the topic, so the next try comes soon
-			r.refusals[m.Topic.ID] = refusal{Problem: errcode.OnTarget(errcode.Problem(err)), at: r.broker.Now().Add(time.Second - beginAgain)}
+			r.refusals[m.Topic.ID] = refusal{Problem: errcode.OnTarget(errcode.Problem(err)), at: soon}
+		case out.Code != 0 && stored.LastRefillMs(r.broker.Metadata.Image(), m.Topic.ID) != stored.LastRefillMs(img, m.Topic.ID):
+			r.refusals[m.Topic.ID] = refusalFor(out, soon) // the command itself has removed the obstacle
 		case out.Code != 0:
 			r.refusals[m.Topic.ID] = refusalFor(out, r.broker.Now())
 		default:

@@ -81,7 +81,7 @@ func (d *deciding) match(tp kafka.TopicPartition, log Log) {
 		}
 	}
 	for who, runs := range markers {
-		if isFirst := firstRuns[who.producer] == runs[0]; isFirst && len(commits[who]) > 0 {
+		if firstRuns[who.producer] == runs[0] {
 			log.Freed.restoreRecords(runs[0])
 		}
 		pairing{deciding: d, producer: d.producers[who.producer], tp: tp, commits: commits[who], whole: log.Whole && !log.AtSeam}.pairAll(runs)

@@ -30,7 +30,7 @@ func (d *deciding) passMissing() {
 		for _, t := range slices.Backward(list) {
 			t.partitions = slices.DeleteFunc(t.partitions, func(tp kafka.TopicPartition) (isOnStandby bool) {
 				if t.runs[tp] == nil && d.isFreed(t, tp) {
-					t.freed = true
+					t.freed = t.freed || d.Logs[tp].Freed.hasRecordsOf(t)
 					return true
 				}
 				below, hasLater := laterMarkers[tp]

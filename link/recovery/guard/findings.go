@@ -59,7 +59,7 @@ func inQuarantine(img *meta.Image, link kafka.TopicID, hold settings.Hold) (list
 			}
 			addTails(&f, a.Tails)
 		case isDeletion(a), a.Cause == meta.CauseSwitch && a.Whole != nil && a.SinceMs == 0:
-			f.Records = a.Whole.Records
+			f.Records, f.IsPartial = a.Whole.Records, stored.HasFreed(img, a.Topic.ID) && a.LacksHistory(img)
 		default:
 			continue
 		}

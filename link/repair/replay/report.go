@@ -97,6 +97,11 @@ func advised(err error) string {
 	return text
 }
 
+// readsLastCopy reports whether the records of a lost topic come from the standby, because hawser has freed them (rule U7).
+func (r *repairRun) readsLastCopy(d *debt) bool {
+	return stored.IsPair(r.link) && d.aside != nil && stored.HasFreed(r.img, d.aside.Topic.ID) && d.aside.LacksHistory(r.img)
+}
+
 func (r *repairRun) report(d *debt) {
 	r.reported = append(r.reported, d)
 	before := len(r.out.Lines)
@@ -115,6 +120,10 @@ func (r *repairRun) report(d *debt) {
 			r.line("Hold back", "%s of %s, because %s", records, d.Topic, reasonWords[v])
 			held += n
 		}
+	}
+	if d.counts[delivery.Lacking] > 0 && r.readsLastCopy(d) {
+		r.line("Replace", "the old topic %s on the standby with a new copy, once the live Kafka has these records. Hawser has no room for them, so "+
+			"only the live Kafka has them until that copy is complete", d.Topic)
 	}
 	switch {
 	case r.disputes(d):

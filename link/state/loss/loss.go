@@ -50,6 +50,7 @@ type Finding struct {
 	Records    int64 // that only this cluster has, at most; or Unknown
 	Bytes      int64
 	Quarantine string
+	IsPartial  bool      // the quarantine topic lacks older records, which only a Kafka has
 	Until      time.Time // zero: until the operator gives them up
 	Crowded    bool      // Until is early for lack of space
 	// FirstMs and LastMs are when the deletion of records was found, and when it has last grown, in Unix ms.

@@ -28,6 +28,7 @@ func SumAll(list []Finding) (t Total) {
 		t.Kind = f.Kind
 		t.Severe = t.Severe || f.Severe
 		t.Crowded = t.Crowded || f.Crowded
+		t.IsPartial = t.IsPartial || f.IsPartial
 		t.Partitions += f.Partitions
 		t.Bytes += f.Bytes
 		if t.Records == Unknown || f.Records == Unknown {

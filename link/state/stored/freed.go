@@ -1,6 +1,7 @@
 package stored
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hawserio/hawser/kafka"
@@ -80,10 +81,12 @@ func UnfetchedFrom(rec *meta.Mirror, partition int32) (_ kafka.Offset, lacksFree
 	return rec.Unfetched[partition], rec.Unfetched[partition] != kafka.NoOffset
 }
 
-// WasRefilled reports whether a buffer of a topic has begun again, so that the topic is known not to fit.
-func WasRefilled(img *meta.Image, topic kafka.TopicID) bool {
-	entries := img.Partitions[topic]
-	return entries != nil && slices.ContainsFunc(entries.List, func(p meta.Partition) bool { return p.RefilledMs != 0 })
+// LastRefillMs returns when a buffer of a topic has last begun again, or 0. Such a topic is known not to fit.
+func LastRefillMs(img *meta.Image, topic kafka.TopicID) (ms int64) {
+	for _, p := range cmp.Or(img.Partitions[topic], &meta.Partitions{}).List {
+		ms = max(ms, p.RefilledMs)
+	}
+	return ms
 }
 
 // AwaitsPush reports whether the target takes no records of a mirror topic, because its push has not begun, has ended, or waits for a

@@ -161,12 +161,24 @@ func (w *world) pauseLimit() time.Duration {
 			return switching.ReadOnlyMax
 		case step == pushplan.StepPromoting, step == pushplan.StepStopping:
 			return time.Minute
-		case w.hasReleasedStandby(s.Link):
+		case w.hasReleasedStandby(s.Link), w.preparesPause(s):
 		case step == pushplan.StepFencing && s.Terms != nil && len(w.addedACLs()) > 0:
 			return s.Terms.Pause()
 		}
 	}
 	return 0
+}
+
+// preparesPause reports whether a switch of a pair still copies topics again, while a Kafka really accepts the writes to all topics.
+func (w *world) preparesPause(s *meta.Switchover) bool {
+	if !stored.IsPair(w.image().Links[s.Link]) || s.Terms == nil || s.Terms.DrainMs != 0 {
+		return false
+	}
+	return slices.ContainsFunc([]*stubtest.Cluster{w.kafka, w.target.Load().Cluster}, func(k *stubtest.Cluster) bool {
+		return !slices.ContainsFunc(stored.Mirrors(w.image(), s.Link), func(m stored.Mirror) bool {
+			return !kafka.IsInternal(m.Topic.Name) && !k.Allows(app, "WRITE", "TOPIC", m.Topic.Name)
+		})
+	})
 }
 
 // hasReleasedStandby reports whether a release has made the standby of a link live, and it really accepts the writes to all topics.

@@ -71,6 +71,9 @@ func (s *pairStory) typeSwitch(k *pairKafka) bool {
 		shown, ok = s.typeCommand(confirmed(k.command) + " --accept-loss")
 	}
 	hasCrashed := s.hawser.process != before
+	if isRefused && strings.Contains(oneLine(shown), "hawser has no room to save") { // the next try then succeeds
+		s.follow()
+	}
 	if !ok && isGone && !hasCrashed && len(s.lasting) == 0 && !s.hasFaults {
 		s.t.Fatalf("%s is silent, but one command does not make %s live:\n%s", other.name, k.name, shown)
 	}
@@ -144,7 +147,8 @@ func (s *pairStory) obeyOnce() string {
 		return ""
 	}
 	isIntended := func(c api.Cause) bool {
-		return c.Severity == api.SeverityError && slices.Contains(intendedLosses, loss.Kind(c.Code))
+		keepsOldTopic := strings.Contains(c.Message, "keeps the topic as it was before the loss")
+		return c.Severity == api.SeverityError && slices.Contains(intendedLosses, loss.Kind(c.Code)) || keepsOldTopic && s.lost.Topic == ""
 	}
 	switch next := status.NextCommand; {
 	case slices.ContainsFunc(status.Causes, isIntended) && !s.givesNoCommand:
