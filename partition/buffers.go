@@ -26,6 +26,8 @@ const (
 	lookAtOnce = 5 * time.Millisecond
 	// lookRestFactor times the time of a look must pass before the next one, so that thousands of full buffers do not keep a core busy.
 	lookRestFactor = 9
+	// looksPerLimit is how many looks there are at least while the size of the limit is mirrored.
+	looksPerLimit = 32
 	// recentFor is how long compared records count as recent, and how far a partition must lag to count as behind.
 	recentFor = time.Minute
 )
@@ -118,7 +120,8 @@ func (p *Partition) bufferState() BufferState {
 		if !all.isLimited.Load() {
 			return BufferState{}
 		}
-		return BufferState{IsLimited: true, Room: all.space.Load()}
+		// Many new partitions can fetch at once, so none of them may take all the space.
+		return BufferState{IsLimited: true, Room: min(all.space.Load(), max(p.owner.BufferUse().Limit/looksPerLimit, 1))}
 	}
 	state := g.BufferState
 	if state.IsLimited {
@@ -370,8 +373,8 @@ func (o *Owner) grantRoom(list []*measured, use BufferUse) (next time.Duration) 
 	}
 	all := &o.buffers
 	all.space.Store(use.Limit - use.Bytes)
-	all.untilLook.Store(use.Limit / 32)
-	all.isLimited.Store(use.Limit >= 0)
+	all.untilLook.Store(use.Limit / looksPerLimit)
 	all.use.Store(&use)
+	all.isLimited.Store(use.Limit >= 0)
 	return next
 }

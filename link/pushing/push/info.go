@@ -134,10 +134,8 @@ func (r *Runner) Infos(img *meta.Image, link *meta.Link) []Info {
 		if info.Throttle != "" {
 			info.Warnings = append(slices.Clip(info.Warnings), info.Throttle+".")
 		}
-		// Such a standby may have lacked records long before this push began. A new copy keeps up even while old transactions wait for a cut.
-		beginsBehind := stored.ContinuesStandby(rec) || stored.StandsBy(rec) && !rec.Merged().Settled
 		switch {
-		case beginsBehind && l.shown.pursuit.reachedAt.IsZero():
+		case stored.ContinuesStandby(rec) && l.shown.pursuit.reachedAt.IsZero(): // it may have lacked records long before this push began
 		case stored.OfMove(rec) && rec.Merged().Settled && l.shown.lacksUndated():
 		case info.KeepsUp && info.Problem.Code == "":
 			info.Behind = new(l.shown.behind())

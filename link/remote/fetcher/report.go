@@ -24,6 +24,7 @@ type report struct {
 	fresh  freshness
 	// refilledMs is that of the mirror when fresh was last read. A buffer that begins again has not had all records yet.
 	refilledMs int64
+	lateBegan  time.Time // when status.LateSince was set
 	meter      trafficMeter
 	asOf       time.Time // of the last response with the end of the source
 	moved      time.Time // when records were last appended, or mirroring began
@@ -139,7 +140,10 @@ func (r *report) noteAppend(last kafka.Offset, all batch.Batches, produced bool)
 		r.status.Written = r.moved
 	}
 	if since := r.fresh.lackedSince(r.status.LastFetched + 1); !since.IsZero() && r.moved.Sub(since) > lateAfter {
-		r.status.LateSince, r.status.LateAt = since, r.moved
+		if r.moved.Sub(r.lateBegan) > lateAfter { // otherwise, the target may not have the records of the last fetch yet, which are older
+			r.status.LateSince, r.lateBegan = since, r.moved
+		}
+		r.status.LateAt = r.moved
 	}
 	r.status.LastFetched = last
 	r.status.FetchedBytes += int64(len(all))

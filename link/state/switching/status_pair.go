@@ -119,8 +119,9 @@ func (j *judging) wayHome() {
 
 func (j *judging) pairStandsBy() {
 	connects := j.connects() // also right after a start, while the source has not answered yet
+	undamaged, lacksRoom := j.undamaged(), func(t Topic) bool { return j.Seen[t.Name].lacksRoom() }
 	if connects {
-		j.problems(&j.Errors, j.undamaged())
+		j.problems(&j.Errors, func(t Topic) bool { return undamaged(t) && !lacksRoom(t) })
 	}
 	if j.standbyAnswers() {
 		j.standbyCopies()
@@ -129,6 +130,9 @@ func (j *judging) pairStandsBy() {
 		if connects {
 			j.standbyKeepsUp()
 		}
+	}
+	if connects { // a full buffer follows from the errors above, so their commands come first
+		j.problems(&j.Errors, func(t Topic) bool { return undamaged(t) && lacksRoom(t) })
 	}
 	j.readiness()
 }

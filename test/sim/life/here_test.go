@@ -113,12 +113,15 @@ func (h here) trim(tp kafka.TopicPartition, start kafka.Offset) error {
 	}).Topics[0].Partitions[0].ErrorCode)
 }
 
-func (h here) log(tp kafka.TopicPartition) (l log, _ error) {
+func (h here) log(tp kafka.TopicPartition) (log, error) { return h.logFrom(tp, 0) }
+
+// logFrom leaves out the records below an offset.
+func (h here) logFrom(tp kafka.TopicPartition, from kafka.Offset) (l log, _ error) {
 	first := ask[*kmsg.ListOffsetsResponse](h, stubtest.Admin, &kmsg.ListOffsetsRequest{Version: 2, ReplicaID: -1,
 		Topics: []kmsg.ListOffsetsRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: tp.Partition, Timestamp: -2}}}},
 	}).Topics[0].Partitions[0]
 	l.start = kafka.Offset(first.Offset)
-	for at := l.start; first.ErrorCode == 0; at = l.batches[len(l.batches)-1].NextOffset() {
+	for at := max(l.start, from); first.ErrorCode == 0; at = l.batches[len(l.batches)-1].NextOffset() {
 		got := ask[*kmsg.FetchResponse](h, stubtest.Admin, &kmsg.FetchRequest{Version: 11, ReplicaID: -1, MaxBytes: 1 << 26, SessionEpoch: -1,
 			Topics: []kmsg.FetchRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.FetchRequestTopicPartition{{Partition: tp.Partition,
 				CurrentLeaderEpoch: -1, FetchOffset: int64(at), PartitionMaxBytes: 1 << 26}}}},

@@ -14,7 +14,10 @@ import (
 	"github.com/hawserio/hawser/test/stubtest"
 )
 
-const bufferConfig = "hawser.buffer.bytes"
+const (
+	bufferConfig  = "hawser.buffer.bytes"
+	noBufferLimit = "buffer has-no-limit" // a line that counts from the beginning of its scenario
+)
 
 // judgeBuffer wants the target to have had each offset that hawser frees. roomJudge has the rules for reads, the limit and waits. The judges of
 // deletions look only at the Kafkas and the quarantine topics, so they also cover freed records.
@@ -54,6 +57,7 @@ func judgeBuffer(w *world) {
 		}
 		return fmt.Sprintf("from %d to %d", freed.From, freed.To), nil
 	}
+	w.act(noBufferLimit, func([]string) {})
 	w.act("buffer stays-below", func(args []string) { // BYTES
 		w.afterLine = append(w.afterLine, func() {
 			if used, most := w.mirroredBytes(), int64(w.number(args, 0)); used > most {

@@ -6,6 +6,9 @@ import (
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/kafka/batch"
+	"github.com/hawserio/hawser/link/state/pushplan"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
 )
 
@@ -16,21 +19,32 @@ const fullMax = 3 * time.Minute
 type roomJudge struct {
 	w     *world
 	parts map[kafka.PartitionID]watchedBuffer
-	// excess is what the buffers had beyond the limit when a partition last got one. They must not grow beyond that.
-	excess int64
 }
 
 type watchedBuffer struct {
 	of      *partition.Partition // a restart makes a new one
 	at      partition.Offsets
 	movedAt time.Time
+	// base is its size when all buffers last were within the limit, or when it got its limit.
+	base int64
+	// isCompared says that a comparison with the standby can lift the limit for a moment, between two looks of this judge.
+	isCompared bool
+}
+
+func isBeingCompared(img *meta.Image, rec *meta.Mirror) bool {
+	target := stored.TargetOf(img, rec.Link)
+	if target == nil {
+		return false
+	}
+	push := img.Pushes[meta.PushID(target.ID, rec.Topic)]
+	isChecked := stored.ContinuesStandby(push) && stored.StageOf(push) == pushplan.Checking
+	return rec.Overlap == nil && (isChecked || stored.CopyOn(img.Links[rec.Link], rec.SourceTopic) != nil)
 }
 
 func (j *roomJudge) look(limit int64) {
 	before, img := j.parts, j.w.image()
 	j.parts = map[kafka.PartitionID]watchedBuffer{}
 	var bytes int64
-	hasNew := false
 	for id, rec := range img.Mirrors {
 		for n := int32(0); img.Topics[id] != nil && n < img.Topics[id].Partitions; n++ {
 			id, tp := kafka.PartitionID{Topic: id, Partition: n}, kafka.TopicPartition{Topic: rec.SourceTopic, Partition: n}
@@ -39,17 +53,24 @@ func (j *roomJudge) look(limit int64) {
 				continue
 			}
 			old, isKnown := before[id]
-			now := watchedBuffer{p, p.Offsets(), time.Now()}
+			now := watchedBuffer{of: p, at: p.Offsets(), movedAt: time.Now(), base: old.base, isCompared: isBeingCompared(img, rec)}
+			if !isKnown || old.isCompared || now.isCompared {
+				now.base = now.at.Size
+			}
 			j.judgeRead(tp, old, now)
 			j.parts[id] = j.judgeWait(tp, old, now)
-			bytes, hasNew = bytes+now.at.Size, hasNew || !isKnown
+			bytes += now.at.Size
 		}
 	}
-	if hasNew || bytes-limit < j.excess {
-		j.excess = max(bytes-limit, 0)
-	}
-	if over := bytes - limit - j.excess; over > 0 && over > j.underWay() {
-		j.w.fail("the buffers have %d bytes, although their limit is %d", bytes, limit)
+	for id, b := range j.parts {
+		// Beyond the limit, a partition may get only the response that was under way. That has at most half of the limit.
+		if excess := b.at.Size - b.base - limit/2; bytes <= limit {
+			b.base = b.at.Size
+			j.parts[id] = b
+		} else if excess > 0 && excess > b.twoBatches() {
+			j.w.fail("the buffers have %d bytes, although their limit is %d. %s-%d has grown from %d to %d bytes", bytes, limit,
+				img.Topics[id.Topic].Name, id.Partition, b.base, b.at.Size)
+		}
 	}
 }
 
@@ -67,7 +88,8 @@ func (j *roomJudge) judgeRead(tp kafka.TopicPartition, old, now watchedBuffer) {
 
 // judgeWait wants a full partition to go on, unless the status names a failure or a command.
 func (j *roomJudge) judgeWait(tp kafka.TopicPartition, old, now watchedBuffer) watchedBuffer {
-	standsStill := old.of == now.of && now.at.Buffer.IsFull && old.at.LogEnd == now.at.LogEnd && old.at.Buffer.Compared == now.at.Buffer.Compared
+	standsStill := old.of == now.of && now.at.Buffer.IsFull && now.of.Entry().Role == meta.RoleMirror &&
+		old.at.LogEnd == now.at.LogEnd && old.at.Buffer.Compared == now.at.Buffer.Compared
 	if !standsStill {
 		return now
 	}
@@ -79,16 +101,13 @@ func (j *roomJudge) judgeWait(tp kafka.TopicPartition, old, now watchedBuffer) w
 	return now
 }
 
-// underWay returns the allowance for responses. Kafka sends a whole batch, however little room is left, and the last compared batch stays.
-func (j *roomJudge) underWay() (bytes int64) {
-	for _, b := range j.parts {
-		largest := 0
-		_ = b.of.ScanHeaders(b.at.BufferStart(), b.at.LogEnd, func(header batch.Batch) error { // an error leaves less allowance
-			size, err := batch.SizeOf(header)
-			largest = max(largest, size)
-			return err
-		})
-		bytes += 2 * int64(largest)
-	}
-	return bytes
+// twoBatches returns a further allowance. Kafka sends a whole batch, however little room is left, and the last compared batch stays.
+func (b watchedBuffer) twoBatches() int64 {
+	largest := 0
+	_ = b.of.ScanHeaders(b.at.BufferStart(), b.at.LogEnd, func(header batch.Batch) error { // an error leaves less allowance
+		size, err := batch.SizeOf(header)
+		largest = max(largest, size)
+		return err
+	})
+	return 2 * int64(largest)
 }

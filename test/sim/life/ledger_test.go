@@ -197,7 +197,7 @@ func (w *world) onHawser(prefix string, isolation kafka.Isolation) map[string]bo
 			continue
 		}
 		for n := range t.Partitions {
-			l, _ := w.here().log(kafka.TopicPartition{Topic: t.Name, Partition: n})
+			l, _ := here{w}.logFrom(kafka.TopicPartition{Topic: t.Name, Partition: n}, stored.FreedOf(w.image(), t.ID, n).To)
 			for _, r := range l.records(isolation) {
 				has[textOf(r)] = true
 			}

@@ -80,7 +80,7 @@ func playFiles(t *testing.T, pattern string) {
 			t.Parallel()
 			all, list := readScenarios(t, file)
 			for _, s := range list {
-				t.Run(s.name, func(t *testing.T) { simulate(t, 0, func(w *world) { w.play(s.steps) }) })
+				t.Run(s.name, func(t *testing.T) { simulate(t, 0, func(w *world) { w.play(s.steps) }, s.limitBuffer) })
 			}
 			if *rewrite {
 				var lines []string
@@ -90,6 +90,13 @@ func playFiles(t *testing.T, pattern string) {
 				os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 			}
 		})
+	}
+}
+
+// limitBuffer gives hawser room for about a dozen batches, unless a line says that the scenario needs more.
+func (s scenario) limitBuffer(w *world) {
+	if !slices.ContainsFunc(s.steps, func(one *step) bool { return one.line == noBufferLimit }) {
+		w.hawser.settings[bufferConfig] = "1000"
 	}
 }
 

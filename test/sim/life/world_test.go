@@ -92,7 +92,7 @@ func TestMain(m *testing.M) {
 }
 
 // simulate runs a story in a new world. If it fails, it prints what has happened.
-func simulate(t *testing.T, seed uint64, story func(*world)) {
+func simulate(t *testing.T, seed uint64, story func(*world), beforeStart ...func(*world)) {
 	var running atomic.Pointer[world]
 	// A loop that never waits stops the clock, and the timeout of the test would show no events.
 	stuck := time.Hour
@@ -106,7 +106,7 @@ func simulate(t *testing.T, seed uint64, story func(*world)) {
 		running.Store(w)
 		w.startKafka()
 		w.hawser = newMachine(w)
-		for _, add := range parts {
+		for _, add := range slices.Concat(beforeStart, parts) {
 			add(w)
 		}
 		defer w.end()
