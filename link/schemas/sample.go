@@ -33,7 +33,8 @@ var SampleQuery = leaders.Query[*local.Broker, leaders.None, []merge.Sighting]{N
 		return leaders.Each(led, func(l leaders.Led) []merge.Sighting {
 			log, readable := l.MirrorPartition.(reader)
 			at := l.Offsets()
-			if !readable || at.BufferStart() >= at.HighWatermark || taken[l.ID.Topic] >= partitionsMax || ctx.Err() != nil {
+			hasRecords := readable && at.BufferStart() < at.HighWatermark
+			if !hasRecords || taken[l.ID.Topic] >= partitionsMax || ctx.Err() != nil {
 				return nil
 			}
 			taken[l.ID.Topic]++

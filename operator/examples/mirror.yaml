@@ -5,6 +5,7 @@ metadata:
   name: dr
 spec:
   image: registry.example/hawser:0.1.0
+  # Between two Kafkas, take four times what your producers write during the longest outage of the standby that hawser must bridge.
   storage: {size: 100Gi}
 ---
 apiVersion: v1

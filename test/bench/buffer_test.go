@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 const noRateLimit = " --config link.backlog.max.bytes.per.second=-1"
@@ -23,24 +24,26 @@ const noRateLimit = " --config link.backlog.max.bytes.per.second=-1"
 func bufferOf(volume int64) string { return fmt.Sprint("hawser.buffer.bytes=", volume/4*3) }
 
 // TestBufferRate moves a topic through a volume of a twentieth of its size, and through one that holds it. Each run has a new target.
+// A first copy ends when hawser has compared it. With a large volume, that happens only after the last write, so the table has both times.
 func TestBufferRate(t *testing.T) {
-	const small, large, rate, disk = "hawser with a small volume", "hawser with a large volume", "MB/s", "MB on hawser's disk"
-	size := int64(envInt(t, "HAWSER_BENCH_MB", 2048)) << 20
+	const small, large, rate, written = "hawser with a small volume", "hawser with a large volume", "MB/s until compared", "MB/s until written"
+	size := int64(envInt(t, "HAWSER_BENCH_MB", 4096)) << 20
 	source := startKafka(t, "source")
 	bulk := fillTopic(t, source, bulkTopic, size)
-	m := sideBySide(t, []string{small, large, mirrorMaker}, []string{rate, disk}, func(t *testing.T, program string) (f figures) {
+	m := sideBySide(t, []string{small, large, mirrorMaker}, []string{written, rate}, func(t *testing.T, program string) (f figures) {
 		target := startKafkaAt(t, "target", guarded)
 		syncDisk(t)
 		if program == mirrorMaker {
-			f.add(rate, mirrorMakerRun(t, source, target, bulk, nil).mbs)
+			f.add(written, mirrorMakerRun(t, source, target, bulk, nil).mbs)
 			return f
 		}
 		h := startIn(t, t.TempDir(), hawserBinary(t), map[string]string{small: bufferOf(size / 20), large: "hawser.buffer.bytes=-1"}[program])
 		began := time.Now()
 		h.mustSay(t, moveCommand(source, target, bulkTopic)+noRateLimit, "Created")
-		most := h.awaitCopy(t, target, bulk.records)
+		h.awaitCopy(t, target, bulk.records)
+		f.add(written, float64(size)/1e6/time.Since(began).Seconds())
+		h.awaitPushes(t, targetLink, 1, func(p api.Push) bool { return comparedOffsets(p) >= bulk.records })
 		f.add(rate, float64(size)/1e6/time.Since(began).Seconds())
-		f.add(disk, float64(most)/1e6)
 		return f
 	})
 	atMost(t, "time through a small volume, against a large one", m.of(large, rate)/m.of(small, rate), 1/0.9)

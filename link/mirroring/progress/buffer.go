@@ -44,7 +44,8 @@ var refillQuery = leaders.Query[*Partitions, refillAsked, leaders.None]{Name: "f
 		return make([]leaders.None, len(led)), parallel.All(buffersAtOnce, led, func(_ int, l leaders.Led) error {
 			p, err := l.Log()
 			rec, n := img.Mirrors[l.ID.Topic], int(l.ID.Partition)
-			if err != nil || rec == nil || n >= min(len(in.From), len(in.Generations)) || in.From[n] >= p.Offsets().FreedTo {
+			isAsked := rec != nil && n < min(len(in.From), len(in.Generations))
+			if err != nil || !isAsked || in.From[n] >= p.Offsets().FreedTo {
 				return err
 			}
 			return f.refill(ctx, stored.NewMirror(rec, img.Topics[rec.Topic]), p, in.Generations[n], in.From[n])
@@ -81,7 +82,9 @@ func (f *Partitions) askOutcomes(ctx context.Context) {
 	f.mu.Unlock()
 	var blocked []assignment
 	for _, a := range assigned {
-		if at := a.target.Offsets(); at.Buffer.IsFull && at.Buffer.Compared >= at.LastStable && at.LastStable < at.HighWatermark {
+		at := a.target.Offsets()
+		waitsForMarker := at.Buffer.Compared >= at.LastStable && at.LastStable < at.HighWatermark
+		if at.Buffer.IsFull && waitsForMarker {
 			blocked = append(blocked, a)
 		}
 	}
@@ -111,7 +114,8 @@ func (f *Partitions) askOutcome(ctx context.Context, a assignment) error {
 	}
 	defer remote.Close()
 	read, aborted, err := remote.Fetch(first.BaseOffset(), kafka.ReadCommitted)
-	if err != nil || len(read) < batch.HeaderSize || fetchplan.Compare(first, read) != fetchplan.SameBatch {
+	hasEnded := len(read) >= batch.HeaderSize && fetchplan.Compare(first, read) == fetchplan.SameBatch
+	if err != nil || !hasEnded {
 		return err
 	}
 	end := meta.KnownEnd{Producer: first.ProducerID(), First: first.BaseOffset()}

@@ -137,7 +137,8 @@ func (r *Runner) addSuccessors(img *meta.Image, s *moveplan.TargetState) {
 		return
 	}
 	for _, a := range stored.WaitingOnStandby(img, move.ID) {
-		if _, exists := r.successorOf(img, a); exists && (a.Owed(img) || len(a.Awaited) > 0 || a.OnlyOnKafka) {
+		keepsOldTopic := a.Owed(img) || len(a.Awaited) > 0 || a.OnlyOnKafka
+		if _, exists := r.successorOf(img, a); exists && keepsOldTopic {
 			text := fmt.Sprintf("The standby keeps the topic as it was before the loss, so it does not get the present one. Repair the loss, or "+
 				"give the old records up with '%s'.", shellword.Command("hawser link follow", move.Name, "--topics", a.Name))
 			s.Topics[a.Name] = moveplan.TargetCopy{Stopped: true, Problem: mirror.Problem{Code: string(mirror.TargetDiffers), Text: text}}

@@ -29,7 +29,8 @@ func (r *tracker) awaitFreed(ctx context.Context, a *assessment, isDryRun bool) 
 	if !a.lacksFreed() {
 		return none
 	}
-	if !stored.OfMove(a.rec) || rec == nil || rec.State == mirror.Stopped.String() && rec.Promoted {
+	hasNoSource := rec == nil || rec.State == mirror.Stopped.String() && rec.Promoted
+	if !stored.OfMove(a.rec) || hasNoSource {
 		return obstacle.New(obstacle.TopicRefused, "Hawser has freed older records of topic '%s' that this target lacks, and it cannot fetch them "+
 			"for this copy. Delete the mirror topic, and mirror it again.", a.topic.Name)
 	}

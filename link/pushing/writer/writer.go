@@ -202,7 +202,8 @@ func (r *round) idle(lead time.Duration) bool {
 	unsettled := !r.Known || r.Waits || r.Problem.Code != ""
 	behind := r.Pushed.Local < r.goal() || r.Compared != r.Pushed
 	truncated := r.log.Entry().Truncations != r.Truncations
-	if unsettled || behind || truncated || r.mayRaiseFill() && r.FillSearchedTo != at.HighWatermark {
+	mayFillLonger := r.mayRaiseFill() && r.FillSearchedTo != at.HighWatermark
+	if unsettled || behind || truncated || mayFillLonger {
 		return false
 	}
 	if r.Inspection.Due || r.toInspect() != r.inspector.last {

@@ -73,7 +73,8 @@ func (s *starvation) noteMovement(p *rewind.Plan, mirrors []stored.Mirror, now t
 	for i := 0; len(s.leftOut) > 0 && i < len(mirrors); i++ {
 		for n, live := range p.Now.Live[mirrors[i].Topic.ID] {
 			tp := kafka.TopicPartition{Topic: mirrors[i].Rec.SourceTopic, Partition: n}
-			if last, isKnown := s.moved[tp]; isKnown && last.end == live.End && !live.IsFull {
+			last, isKnown := s.moved[tp]
+			if standsStill := isKnown && last.end == live.End; standsStill && !live.IsFull {
 				moved[tp] = last
 			} else if s.leftOut[tp] {
 				moved[tp] = movement{live.End, now}

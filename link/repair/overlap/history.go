@@ -47,7 +47,8 @@ func (w work) saveHistory(ctx context.Context, img *meta.Image, deleted stored.A
 		return err
 	}
 	history, exists := deleted.HistoryOf(img)
-	if !exists && t.Exists && !w.Broker.Partitions.FitsBesideBuffers(deleted.FreedBytes(img)) {
+	isTooLarge := t.Exists && !w.Broker.Partitions.FitsBesideBuffers(deleted.FreedBytes(img))
+	if !exists && isTooLarge {
 		return w.leaveHistory(ctx, deleted, t)
 	}
 	if !exists {

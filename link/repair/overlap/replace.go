@@ -106,7 +106,8 @@ func (w work) checkLiveHasIt(ctx context.Context, m stored.Mirror) error {
 		return err
 	}
 	there, err := live.Leaders(ctx, m.Rec.SourceTopic, true)
-	if err == nil && (there.TopicID != m.Rec.SourceTopicID || m.Rec.Spared != nil || len(m.Rec.Halted) > 0) {
+	hasLostRecords := m.Rec.Spared != nil || len(m.Rec.Halted) > 0
+	if err == nil && (hasLostRecords || there.TopicID != m.Rec.SourceTopicID) {
 		return errors.New("the live Kafka lacks records of the topic, and hawser has no room for them")
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -32,14 +33,14 @@ func judgeBuffer(w *world) {
 		w.hawser.settings[bufferConfig] = "20000"
 	}
 	ends := &highestEnds{w: w, byPartition: map[kafka.PartitionID]kafka.Offset{}}
-	room := &roomJudge{w: w}
+	w.room = &roomJudge{w: w, fullAt: map[string]time.Time{}}
 	w.afterLine = append(w.afterLine, func() {
 		limit, _ := strconv.ParseInt(w.hawser.settings[bufferConfig], 10, 64)
 		if limit > 0 {
 			ends.look(w.image())
 		}
 		if limit > 0 && w.hawser.process != nil {
-			room.look(limit)
+			w.room.look(limit)
 		}
 	})
 	w.onStored = append(w.onStored, func(before, after *meta.Image) {

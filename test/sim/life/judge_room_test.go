@@ -17,8 +17,9 @@ const fullMax = 3 * time.Minute
 
 // roomJudge watches the partitions that have a limit.
 type roomJudge struct {
-	w     *world
-	parts map[kafka.PartitionID]watchedBuffer
+	w      *world
+	parts  map[kafka.PartitionID]watchedBuffer
+	fullAt map[string]time.Time // when each topic was last seen without room
 }
 
 type watchedBuffer struct {
@@ -57,6 +58,9 @@ func (j *roomJudge) look(limit int64) {
 			if !isKnown || old.isCompared || now.isCompared {
 				now.base = now.at.Size
 			}
+			if now.at.Buffer.IsFull {
+				j.fullAt[tp.Topic] = time.Now()
+			}
 			j.judgeRead(tp, old, now)
 			j.parts[id] = j.judgeWait(tp, old, now)
 			bytes += now.at.Size
@@ -72,6 +76,14 @@ func (j *roomJudge) look(limit int64) {
 				img.Topics[id.Topic].Name, id.Partition, b.base, b.at.Size)
 		}
 	}
+}
+
+func (j *roomJudge) fullSince(then time.Time) map[string]bool {
+	names := map[string]bool{}
+	for name, at := range j.fullAt {
+		names[name] = !at.Before(then)
+	}
+	return names
 }
 
 // judgeRead wants freed records to look like neither a hole nor a deletion.

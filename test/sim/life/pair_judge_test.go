@@ -75,6 +75,8 @@ type reasons struct {
 	// mayLeaveOut says that the cuts can have gone on without a topic whose log end was lost, and wentOn that the old Kafka has accepted records after it
 	// fell silent. isReleased says that the standby was opened without hawser.
 	mayLeaveOut, wentOn, isReleased bool
+	// wasFull has the topics that waited for room in the buffer when the present switch began, or when the live Kafka died.
+	wasFull map[string]bool
 	// wasNoStandby says that the Kafka which becomes live may not have been the standby yet.
 	wasNoStandby bool
 	// mayCopyAnew says that the standby is not usable, for example until it has the new copy of a topic.
@@ -209,7 +211,14 @@ func (j *pairJudge) namesTorn(id string) bool {
 
 func (j *pairJudge) excusesTear(id string, topics ...string) bool {
 	return j.namesLost("has used one of them can be incomplete|stays closed are incomplete", topics...) || j.mayLeaveOut && j.namesTorn(id) ||
-		j.isReleased && strings.Contains(j.told, "last transactions can be torn")
+		j.isReleased && strings.Contains(j.told, "last transactions can be torn") || j.excusesBacklog(id, topics)
+}
+
+// excusesBacklog is for a switch while one of some topics had more records to copy than the buffer holds.
+func (j *pairJudge) excusesBacklog(id string, topics []string) bool {
+	return slices.ContainsFunc(topics, func(topic string) bool {
+		return j.wasFull[topic] && (j.namesTorn(id) || j.names("have never caught up", topic))
+	})
 }
 
 // excusesMeaning is for an offset at which the new live Kafka has a record that a job has passed on the old one.
@@ -251,6 +260,13 @@ func (j *pairJudge) judgeCut() {
 // beginSwitch is called before each command that makes a Kafka live.
 func (j *pairJudge) beginSwitch(k *pairKafka) {
 	j.allowPurges(k)
+	if j.asked == nil {
+		lastHeard := time.Now()
+		if j.active.isSilent() {
+			lastHeard = j.active.silentSince
+		}
+		j.wasFull = j.room.fullSince(lastHeard.Add(-time.Second))
+	}
 	j.watch(func() { j.asked, k.mayOpen = k, true })
 }
 

@@ -55,6 +55,7 @@ type world struct {
 	hawser  *machine
 	ledger
 	weather weather
+	room    *roomJudge
 	restful bool          // see mayRest
 	age     time.Duration // of the records that generators write, by the clock of their producer
 	shaker  *shaker       // nil if generators lose no log end before their failovers
