@@ -178,6 +178,19 @@ func (o *Owner) FitsBesideBuffers(bytes int64) bool {
 	return limit < 0 || bytes <= limit/2
 }
 
+// FitsOnVolume reports whether some records take at most half of the space that the buffers could use. A bucket has room for any.
+func (o *Owner) FitsOnVolume(bytes int64) bool {
+	free, isKnown := o.freeBytes()
+	return !isKnown || bytes <= (free+o.BufferUse().Bytes)/2
+}
+
+func (o *Owner) freeBytes() (_ int64, isKnown bool) {
+	if volume, is := o.store.(store.Spacer); is {
+		return volume.FreeBytes()
+	}
+	return 0, false
+}
+
 // KeepBuffers looks at the buffers once, and returns the function that goes on with that until its context ends.
 func (o *Owner) KeepBuffers(ctx context.Context, of Buffers) func(context.Context) {
 	next, _ := o.lookAtBuffers(ctx, of)
@@ -272,10 +285,8 @@ func (o *Owner) useOf(list []*measured, limit int64) BufferUse {
 	}
 	if limit == limitByVolume {
 		use.Limit = noLimit
-		if volume, is := o.store.(store.Spacer); is {
-			if free, isKnown := volume.FreeBytes(); isKnown {
-				use.Limit = retain.DefaultBufferLimit(use.Bytes, free)
-			}
+		if free, isKnown := o.freeBytes(); isKnown {
+			use.Limit = retain.DefaultBufferLimit(use.Bytes, free)
 		}
 	}
 	return use

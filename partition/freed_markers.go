@@ -9,7 +9,7 @@ import (
 )
 
 // freedMarkersKept is small, because all partitions of a topic share one record. The time of the last marker already covers most transactions.
-const freedMarkersKept = 8
+const freedMarkersKept = 12
 
 // markersFreedAt returns the entry's FreedMarkers for a new buffer start. A cut could otherwise not tell a freed marker from one that has not
 // arrived yet (rule U8).
@@ -40,5 +40,9 @@ func withFreedBatch(list []meta.FreedMarker, b batch.Batch) []meta.FreedMarker {
 		isReplaced := isMarker && old.Producer == next.Producer && old.HasRecords == next.HasRecords
 		return old == open || isReplaced
 	})
-	return append(list[max(len(list)+1-freedMarkersKept, 0):], next)
+	if len(list) >= freedMarkersKept { // a marker without records matters least, because any later one tells the time too
+		oldest := max(slices.IndexFunc(list, func(m meta.FreedMarker) bool { return !m.HasRecords }), 0)
+		list = slices.Delete(list, oldest, oldest+1)
+	}
+	return append(list, next)
 }

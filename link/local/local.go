@@ -110,6 +110,7 @@ type Partitions interface {
 	Tail(id kafka.PartitionID, from kafka.Offset) int64
 	Room(bytes int64) error
 	FitsBesideBuffers(bytes int64) bool
+	FitsOnVolume(bytes int64) bool
 	BufferUse() partition.BufferUse
 	OpenCopy(id kafka.PartitionID, copied kafka.TopicID, entry meta.Partition) error
 	SalvageInto(ctx context.Context, id kafka.PartitionID, copied kafka.TopicID, below kafka.Offset) (batches int, err error)

@@ -3,6 +3,7 @@ package leaders
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hawserio/hawser/internal/parallel"
@@ -28,7 +29,7 @@ type State struct {
 
 var statesQuery = Query[*local.Broker, bool, State]{"partitions.states",
 	func(_ context.Context, _ *local.Broker, led []Led, transactions bool) ([]State, error) {
-		return Each(led, func(l Led) State { return stateOf(l, transactions) }), nil
+		return Each(led, func(l Led) State { return stateOf(l.MirrorPartition, transactions) }), nil
 	}}
 
 func stateOf(part local.MirrorPartition, transactions bool) State {
@@ -40,6 +41,9 @@ func stateOf(part local.MirrorPartition, transactions bool) State {
 		s.LastEpoch = epochs[len(epochs)-1].Epoch
 	}
 	if transactions {
+		if p, is := part.(*partition.Partition); is { // a restart can forget the producers of freed records
+			s.Transactional = slices.ContainsFunc(p.Entry().FreedMarkers, func(m meta.FreedMarker) bool { return m.HasRecords })
+		}
 		for _, producer := range part.Producers() {
 			filler := pushplan.InMarkerRange(producer.ID) && producer.TxnStart == kafka.NoOffset // a failback has used up offsets with its markers
 			s.Transactional = s.Transactional || producer.Transactional() && !filler

@@ -29,6 +29,8 @@ import (
 const (
 	// stakesEvery is how often a topic is counted again. stakesTime limits the beginning of counts in one pass, which promoted topics wait for.
 	stakesEvery, stakesTime = 10 * time.Second, time.Second
+	// stakesRest is the least time between two passes. Each looks at all topics, and each new topic asks for several.
+	stakesRest = 500 * time.Millisecond
 	stakesMax               = 20 * time.Second
 
 	copiesAgain = "If you delete the topic on the target, hawser copies it again."
@@ -214,9 +216,10 @@ func (r *Runner) isUntroubled(img *meta.Image) bool {
 // weighMove keeps the stakes of those topics up to date, the oldest first.
 func (r *Runner) weighMove(ctx context.Context) {
 	img, began := r.broker.Metadata.Image(), r.broker.Now()
-	if stored.MoveOver(img, r.id) == nil || r.isUntroubled(img) {
+	if began.Sub(r.weighedAt) < stakesRest || stored.MoveOver(img, r.id) == nil || r.isUntroubled(img) {
 		return
 	}
+	r.weighedAt = began
 	next := map[kafka.TopicID]stakes{}
 	for name, c := range r.targetState(img).Topics {
 		if id := img.TopicIDs[name]; r.mayBeDeleted(img, id, c.Problem) {

@@ -100,7 +100,7 @@ type Runner struct {
 	standby  *standby
 	work     map[pushplan.Stage]work
 
-	strandedAt time.Time // when findStranded has last looked. Only RunMove uses it
+	strandedAt, weighedAt time.Time // when findStranded and weighMove have last looked. Only RunMove uses them
 
 	wakes     chan struct{}      // room for one
 	isLooking atomic.Bool        // during LookInTime

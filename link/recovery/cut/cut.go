@@ -123,15 +123,16 @@ type transaction struct {
 	unknown    bool
 	runs       map[kafka.TopicPartition]*Run
 	// purged has the partitions in which its marker is in a gap, with the end of that gap.
-	purged    map[kafka.TopicPartition]kafka.Offset
-	settled   bool // the logs have all its markers, but some may be before their runs
-	overtaken bool // no further marker of it can arrive, although it may be too recent to be settled
-	dropped   bool
-	torn      bool                 // it cannot be whole, whatever is removed for others
-	excused   bool                 // it stays although it is torn
-	freed     bool                 // a partition has freed its records
-	kept      bool                 // it stays in any case, because a standby has it
-	cause     kafka.TopicPartition // of a dropped one, as in Part.WaitsFor
+	purged     map[kafka.TopicPartition]kafka.Offset
+	settled    bool // the logs have all its markers, but some may be before their runs
+	overtaken  bool // no further marker of it can arrive, although it may be too recent to be settled
+	dropped    bool
+	torn       bool                 // it cannot be whole, whatever is removed for others
+	excused    bool                 // it stays although it is torn
+	freed      bool                 // a partition has freed its records
+	mayBeFreed bool                 // the same, but without proof
+	kept       bool                 // it stays in any case, because a standby has it
+	cause      kafka.TopicPartition // of a dropped one, as in Part.WaitsFor
 }
 
 // deciding is a decision that is being made.
@@ -299,7 +300,7 @@ func (d *deciding) drop(t *transaction) {
 	if t.settled && (t.unknown || len(t.runs) < len(t.partitions)) { // it has records that were not read
 		d.unproven[t.id] = true
 	}
-	if slices.ContainsFunc(t.partitions, func(tp kafka.TopicPartition) bool { return t.runs[tp] == nil && d.mayBeFreed(t, tp) }) {
+	if t.mayBeFreed {
 		d.unproven[t.id] = true
 	}
 	for tp, r := range t.runs {

@@ -20,7 +20,7 @@ func TestOnlyFreedRecordsKeepATransaction(t *testing.T) {
 	}{
 		"its records and its marker":  {nil, Marker{app, 99_000, true}, 0, true, false},
 		"only its records":            {onlyMarker, Marker{app, 0, true}, 0, true, false},
-		"a marker without records":    {nil, Marker{app, 99_000, false}, 2, false, false},
+		"a marker without records":    {nil, Marker{app, 99_000, false}, 2, false, true},
 		"an earlier transaction":      {onlyMarker, Marker{app, 50_000, true}, 2, false, false},
 		"a marker of the same moment": {nil, Marker{other, 99_000, true}, 2, false, true},
 	} {

@@ -29,6 +29,7 @@ func (d *deciding) passMissing() {
 		laterMarkers := map[kafka.TopicPartition]kafka.Offset{}
 		for _, t := range slices.Backward(list) {
 			t.partitions = slices.DeleteFunc(t.partitions, func(tp kafka.TopicPartition) (isOnStandby bool) {
+				t.mayBeFreed = t.mayBeFreed || t.runs[tp] == nil && d.mayBeFreed(t, tp)
 				if t.runs[tp] == nil && d.isFreed(t, tp) {
 					t.freed = t.freed || d.Logs[tp].Freed.hasRecordsOf(t)
 					return true

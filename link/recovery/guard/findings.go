@@ -59,7 +59,12 @@ func inQuarantine(img *meta.Image, link kafka.TopicID, hold settings.Hold) (list
 			}
 			addTails(&f, a.Tails)
 		case isDeletion(a), a.Cause == meta.CauseSwitch && a.Whole != nil && a.SinceMs == 0:
-			f.Records, f.IsPartial = a.Whole.Records, stored.HasFreed(img, a.Topic.ID) && a.LacksHistory(img)
+			f.Records, f.IsPartial = a.Whole.Records, a.LacksHistory(img)
+			if history, exists := a.HistoryOf(img); exists && !stored.HasFreed(img, a.Topic.ID) { // freed records are counted already
+				for _, t := range history.Tails {
+					f.Records += int64(t.End - t.From)
+				}
+			}
 		default:
 			continue
 		}

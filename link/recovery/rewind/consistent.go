@@ -359,8 +359,8 @@ func (c *consistent) doubts(decided cut.Cut) (list []string) {
 	}
 	if len(decided.Unproven) > 0 {
 		list = append(list, fmt.Sprintf("The markers of these transactional IDs do not match the source's transaction log in exactly one way: %s. "+
-			"The source may have deleted records before they were mirrored, or %s does not fit its clocks.", some(decided.Unproven),
-			settings.KeyClockSkew))
+			"The source may have deleted records before they were mirrored, hawser may have freed them, or %s does not fit the source's clocks.",
+			some(decided.Unproven), settings.KeyClockSkew))
 	}
 	return list
 }

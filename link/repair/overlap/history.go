@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/recovery/aside"
 	"github.com/hawserio/hawser/link/state/configplan"
+	"github.com/hawserio/hawser/link/state/moveplan"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
@@ -20,15 +21,15 @@ import (
 // creates it again, or a switch follows, the standby must give up the name, although only it has those records. So they first get a quarantine topic
 // of their own, which lasts as long as hawser's copy. If they do not fit on hawser, the standby keeps its topic instead (rule U7).
 
-// needsHistory reports whether a successor, a planned switch or the applications wait for that. After an emergency, they wait until the
-// reversal, because a repair before it would create the topic from hawser's copy alone. Freed records never wait, because the standby's retention
-// would delete their last copy.
+// needsHistory reports whether a successor, a planned switch or the applications wait for that, or whether the standby's retention could delete
+// the last copy. After an emergency, they wait until the reversal, because a repair before it would create the topic from hawser's copy alone.
 func needsHistory(img *meta.Image, a stored.Aside) bool {
 	_, isOnStandby := a.OnStandby(img)
 	hasSuccessor := isOnStandby && img.Mirrors[img.TopicIDs[a.Name]] != nil
 	step := stored.StepOf(img, a.Link)
 	isInTheWay := a.BlocksName(img) && (step == pushplan.StepFencing || !step.Open())
-	mayExpire := isOnStandby && stored.HasFreed(img, a.Topic.ID)
+	keeps := moveplan.RetentionOf(a.Topic.Configs)
+	mayExpire := isOnStandby && (keeps.Ms >= 0 || keeps.Bytes >= 0 || stored.HasFreed(img, a.Topic.ID))
 	return (hasSuccessor || isInTheWay || mayExpire) && a.LacksHistory(img) && !a.OnlyOnKafka
 }
 
@@ -47,10 +48,6 @@ func (w work) saveHistory(ctx context.Context, img *meta.Image, deleted stored.A
 		return err
 	}
 	history, exists := deleted.HistoryOf(img)
-	isTooLarge := t.Exists && !w.Broker.Partitions.FitsBesideBuffers(deleted.FreedBytes(img))
-	if !exists && isTooLarge {
-		return w.leaveHistory(ctx, deleted, t)
-	}
 	if !exists {
 		return w.outlineHistory(ctx, deleted, t)
 	}
@@ -88,6 +85,13 @@ func (w work) outlineHistory(ctx context.Context, deleted stored.Aside, t standb
 			end = min(end, at.High)
 			a.Tails = append(a.Tails, meta.Tail{Partition: p, AtMs: nowMs, From: at.Start, Cut: end, End: end})
 		}
+	}
+	bytes, err := w.sizeOf(ctx, t, a.Tails)
+	if err != nil {
+		return err
+	}
+	if !w.Broker.Partitions.FitsBesideBuffers(bytes) {
+		return w.leaveHistory(ctx, deleted, t)
 	}
 	return w.Broker.Metadata.Update(ctx, func(img *meta.Image) ([]meta.Change, error) {
 		if _, exists := deleted.HistoryOf(img); exists {

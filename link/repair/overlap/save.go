@@ -14,6 +14,7 @@ import (
 	"github.com/hawserio/hawser/link/local/quarantine"
 	"github.com/hawserio/hawser/link/pushing/writer"
 	"github.com/hawserio/hawser/link/remote/settings"
+	"github.com/hawserio/hawser/link/state/explain"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -89,6 +90,14 @@ func (w work) outline(ctx context.Context, m stored.Mirror, t standbyTopic, asid
 	purged, err := w.purgedOf(ctx, m, t, tails)
 	if err != nil {
 		return err
+	}
+	bytes, err := w.sizeOf(ctx, t, slices.Concat(tails, purged))
+	if err != nil {
+		return err
+	}
+	if !w.Broker.Partitions.FitsOnVolume(bytes) {
+		return fmt.Errorf("they take about %s, which is more than half of hawser's free disk. Give hawser a larger volume. If nobody needs those "+
+			"records, delete the topic on the standby", explain.Size(bytes))
 	}
 	return w.change(ctx, m, func(img *meta.Image, rec *meta.Mirror) (changes []meta.Change, _ error) {
 		o, atMs := rec.Overlap, nowMs

@@ -125,6 +125,7 @@ func (l ledger) wantedDeletion(name string, named []string) (wanted kafka.TopicI
 			lostSince = lostSince || a.Cause == meta.CauseLostEnd
 		case slices.Contains(named, a.Topic.Name):
 			return a.Topic.ID, ""
+		case a.Settled && last != nil && !last.Settled: // the next command restores the one before it
 		default:
 			last = &a
 			lostSince = false

@@ -113,7 +113,7 @@ func StateOf(f *meta.Fence) aclplan.FenceState { return aclplan.FenceState(f.Sta
 
 // TopicOf returns the topic of a fence. If that was deleted, another one may have mirrored the same source since.
 func TopicOf(img *meta.Image, f *meta.Fence) kafka.TopicID {
-	if img.Topics[f.Topic] == nil {
+	if img.Topics[f.Topic] == nil && !stored.IsReplaced(img.Links[f.Link]) { // a link that a reversal has replaced gets no new topics
 		for id, m := range img.Mirrors {
 			if m.Link == f.Link && m.SourceTopic == f.Name && img.Topics[id] != nil {
 				return id

@@ -109,16 +109,6 @@ func (a Aside) BufferStart(img *meta.Image, partition int32) kafka.Offset {
 	return max(SeamStart(a.Whole.Mirror.Seam, partition), FreedOf(img, a.Topic.ID, partition).To)
 }
 
-// FreedBytes estimates the size of the records that a whole topic has freed.
-func (a Aside) FreedBytes(img *meta.Image) int64 {
-	var freed int64
-	for p := range a.Topic.Partitions {
-		r := FreedOf(img, a.Topic.ID, p)
-		freed += int64(r.To - r.From)
-	}
-	return int64(float64(a.Bytes) * float64(freed) / float64(max(a.Whole.Records-freed, 1)))
-}
-
 // EarlierRetention returns the configs that hawser has turned off on the Kafka which keeps a deleted topic. nil stands for the default.
 func (a Aside) EarlierRetention() map[string]*string {
 	values := map[string]*string{}

@@ -67,6 +67,6 @@ const (
 	// The command that deletes the last copy comes last.
 	undoDeletion = "{{if not .Time.IsZero}} To undo a deletion, {{.Use `REPAIR_TOPICS` .OnlyTopic}}. If it was meant, and you want to delete " +
 		"the copy now, {{.Use `FOLLOW_TOPICS` .OnlyTopic}}.{{end}}"
-	keptTopics = "{{if .Damage.IsPartial}}Hawser has freed the older records, so the Kafka that still has the topic keeps its {{.Records}}" +
-		"{{else}}This cluster keeps {{.Records}} in {{.Some .Damage.Quarantines}}{{end}} {{.Kept}}" + undoDeletion
+	keptTopics = "{{if .Damage.IsPartial}}The older records are only on the Kafka that still has the topic. This cluster keeps the newer " +
+		"ones{{else}}This cluster keeps {{.Records}}{{end}} in {{.Some .Damage.Quarantines}} {{.Kept}}" + undoDeletion
 )

@@ -119,9 +119,10 @@ func (j *judging) wayHome() {
 
 func (j *judging) pairStandsBy() {
 	connects := j.connects() // also right after a start, while the source has not answered yet
-	undamaged, lacksRoom := j.undamaged(), func(t Topic) bool { return j.Seen[t.Name].lacksRoom() }
-	if connects {
-		j.problems(&j.Errors, func(t Topic) bool { return undamaged(t) && !lacksRoom(t) })
+	if undamaged := j.undamaged(); connects {
+		// A topic that waits for a new copy fills its buffer. That must not hide the command which begins the copy.
+		isOnlyFull := func(t Topic) bool { return j.Seen[t.Name].lacksRoom() && stored.OverlapOf(j.link.Image, t.Rec) != nil }
+		j.problems(&j.Errors, func(t Topic) bool { return undamaged(t) && !isOnlyFull(t) })
 	}
 	if j.standbyAnswers() {
 		j.standbyCopies()
@@ -130,9 +131,6 @@ func (j *judging) pairStandsBy() {
 		if connects {
 			j.standbyKeepsUp()
 		}
-	}
-	if connects { // a full buffer follows from the errors above, so their commands come first
-		j.problems(&j.Errors, func(t Topic) bool { return undamaged(t) && lacksRoom(t) })
 	}
 	j.readiness()
 }

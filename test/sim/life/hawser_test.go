@@ -34,6 +34,7 @@ type machine struct {
 	memory   *meta.Memory
 	store    storetest.Crashable
 	full     atomic.Bool
+	free     atomic.Int64 // the bytes that the disk reports as free, or 0 if it does not say
 	// refusesSwitch makes the metadata refuse the next record of a switch.
 	refusesSwitch atomic.Bool
 	// otherWriter runs once, before the next write of metadata. See world.watch.
@@ -113,6 +114,7 @@ func hawserVerbs(w *world) {
 		m.start()
 	})
 	w.act("disk loses-rpo", func([]string) { w.must(os.Remove(filepath.Join(m.dir, "mirrors.journal"))) })
+	w.act("disk has", func(args []string) { m.free.Store(int64(w.number(args, 0))) })
 	w.act("disk full", func([]string) { m.full.Store(true) })
 	w.act("disk free", func([]string) { m.full.Store(false) })
 	w.act("metadata refuses-switch", func([]string) { m.refusesSwitch.Store(true) })
@@ -132,7 +134,7 @@ func (m *machine) start() {
 	var err error
 	p.broker, err = broker.Start(w.t.Context(), broker.Config{Dir: m.dir, HTTP: "127.0.0.1:0", NodeID: 1, Settings: maps.Clone(m.settings), Logger: slog.New(logger{p}),
 		Machine: broker.Machine{
-			Store: disk{m.store, &m.full},
+			Store: disk{m.store, &m.full, &m.free},
 			Metadata: func(cfg meta.Config) (*meta.Meta, error) {
 				cfg.Prepare = m.refusingSwitch(cfg.Prepare)
 				p.meta, err = m.memory.Open(cfg, p.commit)
@@ -290,7 +292,10 @@ func (p *process) dial(ctx context.Context, network, address string) (net.Conn, 
 type disk struct {
 	store.Store
 	full *atomic.Bool
+	free *atomic.Int64
 }
+
+func (d disk) FreeBytes() (int64, bool) { return d.free.Load(), d.free.Load() > 0 }
 
 func (d disk) Room(int64) error {
 	if d.full.Load() {
