@@ -97,9 +97,9 @@ func advised(err error) string {
 	return text
 }
 
-// readsLastCopy reports whether the records of a lost topic come from the standby, because hawser has freed them (rule U7).
-func (r *repairRun) readsLastCopy(d *debt) bool {
-	return stored.IsPair(r.link) && d.aside != nil && stored.HasFreed(r.img, d.aside.Topic.ID) && d.aside.LacksHistory(r.img)
+// replacesFreedTopic reports whether the standby has kept a lost topic of which hawser has freed records. The repair ends that (rule U7).
+func (r *repairRun) replacesFreedTopic(d *debt) bool {
+	return d.aside != nil && stored.HasFreed(r.img, d.aside.Topic.ID) && stored.IsPair(r.link) && d.aside.WaitingPush(r.img) != nil
 }
 
 func (r *repairRun) report(d *debt) {
@@ -121,9 +121,8 @@ func (r *repairRun) report(d *debt) {
 			held += n
 		}
 	}
-	if d.counts[delivery.Lacking] > 0 && r.readsLastCopy(d) {
-		r.line("Replace", "the old topic %s on the standby with a new copy, once the live Kafka has these records. Hawser has no room for them, so "+
-			"only the live Kafka has them until that copy is complete", d.Topic)
+	if len(r.out.Lines) > before && r.replacesFreedTopic(d) {
+		r.line("Replace", "the old topic %s on the standby with a new copy after the repair. The topic has no standby until that is complete", d.Topic)
 	}
 	switch {
 	case r.disputes(d):

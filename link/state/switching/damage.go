@@ -149,19 +149,22 @@ func (f *failover) planPurged() {
 func (f *failover) planWaiting() {
 	f.planPurges()
 	var locked, opened, deleted []string
-	isUrgent := f.Mode == api.Emergency || f.agreed.Damaged
+	isUrgent, mayNotFit := f.Mode == api.Emergency || f.agreed.Damaged, false
 	for _, a := range stored.WaitingOnStandby(f.Image, f.Link.ID) {
 		switch _, hasRecord := a.WaitingTopic(f.Image); {
 		case hasRecord && (a.Loss || a.JoinsLoss(f.Image)):
 			opened = append(opened, a.Name)
 		case a.StaysDeleted(f.Image) && !(isUrgent && a.LacksHistory(f.Image)):
 			deleted = append(deleted, a.Name)
+			mayNotFit = mayNotFit || a.LacksHistory(f.Image)
 		case !has(f.Returning, a.Name) && f.Image.TopicByName(a.Name) == nil:
 			locked = append(locked, a.Name)
 		}
 	}
 	f.Lines.about(OpensDeleted, union(opened, nil))
-	f.Lines.about(RepeatsDeletion, union(deleted, nil))
+	if len(deleted) > 0 {
+		f.Lines.add(Note{Kind: RepeatsDeletion, Names: union(deleted, nil), Yes: mayNotFit})
+	}
 	f.Lines.about(KeepsLocked, union(locked, nil))
 }
 

@@ -57,7 +57,8 @@ var (
 	RepeatsConfigs  = kind("Set", "{{.Configs}} in {{.List}} on the standby, as on the source")
 	SavingPurged    = kind("", "Hawser saves the purged records of {{.List}} before it deletes them on the standby. {{.Sentence}}")
 	RepeatsDeletion = kind("Delete", "{{.Count `topic`}} on the standby that the source has deleted: {{.List}}. "+
-		"{{.Do `REPAIR_TOPICS` .OnlyTopic}} can restore the records from quarantine")
+		"{{.Do `REPAIR_TOPICS` .OnlyTopic}} can restore the records from quarantine"+
+		"{{if .Yes}}. A topic stays locked instead if hawser has no room for its older records{{end}}")
 	DeletingTopics   = kind("", "The source has deleted {{.List}}. Hawser saves the records, and then repeats that deletion on the standby.")
 	OpenedWithPurged = kind("", "These topics have opened with records or configs that the old Kafka had given up: {{.List}}. If the purge or the "+
 		"change was meant, repeat it on the live Kafka.")

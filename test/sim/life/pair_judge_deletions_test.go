@@ -129,7 +129,9 @@ func (j *pairJudge) endHolds(isPlanned bool) {
 		}
 		h.before = nil
 		isKept := h.kind == deleted && j.waiting(j.standby, h.topic) == h && j.standby.Topic(h.topic).Exists
-		if isPlanned && isKept && h.mayFreeName && !j.names("from quarantine", h.topic) && !j.names("locked that the source has deleted", h.topic) {
+		mayLackRoom := j.hawser.settings[bufferConfig] != "" && strings.Contains(j.told, "stays locked instead if hawser has no room")
+		isNamed := j.names("from quarantine", h.topic) || j.names("locked that the source has deleted", h.topic) || mayLackRoom
+		if isPlanned && isKept && h.mayFreeName && !isNamed {
 			j.fail("a planned switch has left the name of %s taken, which was deleted", h.topic)
 		}
 	}
