@@ -300,6 +300,7 @@ func (r *runner) stopMirrors(ctx context.Context, img *meta.Image, mirrors []sto
 func (r *runner) lookAfterMirrors(ctx context.Context, img *meta.Image, mirrors []stored.Mirror) {
 	r.schemas.Notice()
 	r.tasks.SyncFirst(ctx, mirrors)
+	r.tasks.HurryShapes(ctx, mirrors)
 	if r.deletions.Watch(ctx, mirrors) {
 		wakeup.Send(r.copies)
 	}

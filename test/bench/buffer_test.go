@@ -27,7 +27,7 @@ func bufferOf(volume int64) string { return fmt.Sprint("hawser.buffer.bytes=", v
 // A first copy ends when hawser has compared it. With a large volume, that happens only after the last write, so the table has both times.
 func TestBufferRate(t *testing.T) {
 	const small, large, rate, written = "hawser with a small volume", "hawser with a large volume", "MB/s until compared", "MB/s until written"
-	size := int64(envInt(t, "HAWSER_BENCH_MB", 4096)) << 20
+	size := int64(envInt(t, "HAWSER_BENCH_MB", 2048)) << 20
 	source := startKafka(t, "source")
 	bulk := fillTopic(t, source, bulkTopic, size)
 	m := sideBySide(t, []string{small, large, mirrorMaker}, []string{written, rate}, func(t *testing.T, program string) (f figures) {

@@ -5,10 +5,12 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/recovery/window"
+	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"
@@ -117,6 +119,22 @@ func (t *Tasks) keepsShapes() bool {
 
 func (t *Tasks) hasTarget() bool {
 	return stored.TargetName(t.broker.Metadata.Image().Links[t.id]) != ""
+}
+
+// hurriedFor is the age of a mirror topic up to which HurryShapes acts. A sync that fails for longer keeps its pauses.
+const hurriedFor = 5 * time.Second
+
+// HurryShapes starts a config sync if a new topic has filled its buffer. Its push needs the shape, and nothing is fetched until that push begins.
+func (t *Tasks) HurryShapes(ctx context.Context, mirrors []stored.Mirror) {
+	var waiting []stored.Mirror
+	for _, m := range mirrors {
+		if m.Rec.Shape == nil && t.broker.Now().Sub(time.UnixMilli(m.Topic.CreatedMs)) < hurriedFor {
+			waiting = append(waiting, m)
+		}
+	}
+	if len(waiting) > 0 && t.hasTarget() && len(leaders.Full(ctx, t.broker, waiting...)) > 0 {
+		t.runners.configs.Poke()
+	}
 }
 
 func (t *Tasks) storeShapes(ctx context.Context, shapes map[kafka.TopicID]*meta.Shape) error {
