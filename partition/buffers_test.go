@@ -70,7 +70,7 @@ func TestABufferFreesOnlyComparedRecords(t *testing.T) {
 func TestAStoredBufferStartCountsBeforeTheLogHasMoved(t *testing.T) {
 	b := newBedOver(t, meta.RoleMirror, 1, storetest.NewMemory())
 	b.fillBuffer(0, 100)
-	b.must(b.p(0).storeFreed(1, 0, 60))
+	b.must(b.p(0).storeFreed(1, 0, 60, nil))
 	b.reopen()
 	if at := b.p(0).Offsets(); at.LogStart != 0 || at.BufferStart() != 60 {
 		t.Fatalf("after the crash: %+v", at)
