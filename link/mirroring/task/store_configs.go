@@ -9,8 +9,8 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/recovery/window"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/configplan"
 	"github.com/hawserio/hawser/link/state/mirror"

@@ -31,7 +31,7 @@ const (
 	stakesEvery, stakesTime = 10 * time.Second, time.Second
 	// stakesRest is the least time between two passes. Each looks at all topics, and each new topic asks for several.
 	stakesRest = 500 * time.Millisecond
-	stakesMax               = 20 * time.Second
+	stakesMax  = 20 * time.Second
 
 	copiesAgain = "If you delete the topic on the target, hawser copies it again."
 	notCounted  = "Hawser has not counted yet what only the target has, so deleting the topic there can lose data."
