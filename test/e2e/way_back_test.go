@@ -71,11 +71,11 @@ func TestLinkCheck_TellsAndTriesTheWayBack(t *testing.T) {
 	allowOn(t, source, kadm.NewACLs().Topics(scratch), topic+"-admin", kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpAlterConfigs)
 	h.tries(admin, "The trial has no result", "lacks DELETE")
 	allowOn(t, source, kadm.NewACLs().Topics(scratch), topic+"-admin", kadm.OpDelete)
-	granted := fmt.Sprint(topicACLs(t, source, scratch))
 	eventually.Within(t, pushPatience, "the dry run passes", func() (bool, string) {
 		out := h.tries(admin + " --dry-run")
 		return strings.Contains(out, "Create the scratch topic '"+scratch) && strings.Contains(out, "Add the ACL"), out
 	})
+	granted := fmt.Sprint(topicACLs(t, source, scratch)) // Kafka lists a new ACL only once it is in effect
 	h.tries(admin+" --principal User:wrong", "The trial has no result", "--principal") // the lock keeps the real one out
 	isClean(granted)
 	h.checks("It was not tried")
