@@ -134,6 +134,7 @@ func TestProtect_HawserIsDestroyedWhilePrepared(t *testing.T) {
 	sameText(t, released, state())
 
 	// A replay adds what Kafka has missed or its groups have passed, but neither the copied records nor the output that was computed again.
+	h.waitSays("link repair prod --dry-run", "[DRY RUN]") // the link ends its switch a moment after the last topic
 	h.says(0, "mirror replay --link prod")
 	h.says(0, "link repair prod --yes --deliver-all events")
 	h.says(0, "mirror replay --link prod", "Replayed 0 records")
