@@ -241,7 +241,7 @@ func (f *failover) planLastCut(topics []Topic) {
 	f.Warnings.about(OutputStaysClosed, f.agreed.Leave)
 	f.Report.Transactions = api.TransactionsMayTear
 	switch why := f.Results[PlanCut].Text; {
-	case len(with) == 0:
+	case len(with) == 0 && len(f.Cut.Unproven) == 0: // a topic that has not caught up may have transactions which hawser has not seen
 		f.Report.Transactions = api.TransactionsNone
 		return
 	case why != "":
