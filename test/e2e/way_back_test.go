@@ -75,7 +75,7 @@ func TestLinkCheck_TellsAndTriesTheWayBack(t *testing.T) {
 		out := h.tries(admin + " --dry-run")
 		return strings.Contains(out, "Create the scratch topic '"+scratch) && strings.Contains(out, "Add the ACL"), out
 	})
-	granted := fmt.Sprint(topicACLs(t, source, scratch)) // Kafka lists a new ACL only once it is in effect
+	granted := fmt.Sprint(topicACLs(t, source, scratch))                               // Kafka lists a new ACL only once it is in effect
 	h.tries(admin+" --principal User:wrong", "The trial has no result", "--principal") // the lock keeps the real one out
 	isClean(granted)
 	h.checks("It was not tried")
