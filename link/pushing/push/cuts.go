@@ -53,7 +53,8 @@ func (r *standby) pointOfCut(jobs []*job) *point {
 	last, _ := r.cuts.Last()
 	// A topic that has never caught up can lack the output of commits that are older than the link, as after a reversal.
 	lacksOutput := func(j *job) bool { return last.Topics[j.Topic] == nil || last.Now.CaughtUpMs(j.Topic) == window.Never }
-	if last == nil || len(last.LeftOut) > 0 || len(last.Unusable) > 0 || slices.ContainsFunc(jobs, lacksOutput) {
+	hasAllPartitions := last != nil && len(last.LeftOut) == 0 && len(last.Unusable) == 0
+	if !hasAllPartitions || slices.ContainsFunc(jobs, lacksOutput) {
 		return nil
 	}
 	p := &point{at: time.UnixMilli(last.CompleteMs), logs: leaders.Parts[leaders.State]{}}

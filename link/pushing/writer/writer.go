@@ -203,7 +203,8 @@ func (r *round) idle(lead time.Duration) bool {
 	behind := r.Pushed.Local < r.goal() || r.Compared != r.Pushed
 	truncated := r.log.Entry().Truncations != r.Truncations
 	mayFillLonger := r.mayRaiseFill() && r.FillSearchedTo != at.HighWatermark
-	if unsettled || behind || truncated || mayFillLonger {
+	hasWrites := behind || mayFillLonger
+	if unsettled || truncated || hasWrites {
 		return false
 	}
 	if r.Inspection.Due || r.toInspect() != r.inspector.last {

@@ -29,7 +29,8 @@ func needsHistory(img *meta.Image, a stored.Aside) bool {
 	step := stored.StepOf(img, a.Link)
 	isInTheWay := a.BlocksName(img) && (step == pushplan.StepFencing || !step.Open())
 	keeps := moveplan.RetentionOf(a.Topic.Configs)
-	mayExpire := isOnStandby && (keeps.Ms >= 0 || keeps.Bytes >= 0 || stored.HasFreed(img, a.Topic.ID))
+	hasRetention := keeps.Ms >= 0 || keeps.Bytes >= 0
+	mayExpire := isOnStandby && (hasRetention || stored.HasFreed(img, a.Topic.ID))
 	return (hasSuccessor || isInTheWay || mayExpire) && a.LacksHistory(img) && !a.OnlyOnKafka
 }
 

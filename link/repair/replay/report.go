@@ -99,7 +99,8 @@ func advised(err error) string {
 
 // replacesFreedTopic reports whether the standby has kept a lost topic of which hawser has freed records. The repair ends that (rule U7).
 func (r *repairRun) replacesFreedTopic(d *debt) bool {
-	return d.aside != nil && stored.HasFreed(r.img, d.aside.Topic.ID) && stored.IsPair(r.link) && d.aside.WaitingPush(r.img) != nil
+	isOnStandby := stored.IsPair(r.link) && d.aside != nil && d.aside.WaitingPush(r.img) != nil
+	return isOnStandby && stored.HasFreed(r.img, d.aside.Topic.ID)
 }
 
 func (r *repairRun) report(d *debt) {

@@ -101,7 +101,8 @@ func AwaitsPush(img *meta.Image, rec *meta.Mirror) bool {
 func awaitsComparison(img *meta.Image, rec *meta.Mirror, p *meta.Push) bool {
 	link := img.Links[rec.Link]
 	isContinued := Running(p) && p.Merged().Continued || CopyOn(link, rec.SourceTopic) != nil
-	return isContinued && !IsPair(link) || IsHidden(link) || ReturnRuns(ReturnOf(img, rec.Link, rec.SourceTopic))
+	isReturning := IsHidden(link) || ReturnRuns(ReturnOf(img, rec.Link, rec.SourceTopic))
+	return isContinued && !IsPair(link) || isReturning
 }
 
 // BufferStart returns the offset at which hawser's copy of a whole topic begins in a partition, or 0 if it lacks nothing.
