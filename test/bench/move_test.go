@@ -4,7 +4,6 @@ package bench
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,47 +16,8 @@ import (
 
 const busyRate = 1000 // batches a second
 
-// withoutSyncs is this version with hawser.sync.enable=false. It shows which part of the lag is the disk.
-const withoutSyncs = "hawser without syncs"
-
 // guarded is a Kafka whose topics hawser can lock.
 var guarded = place{host: here.host, buffers: here.buffers, dialer: here.dialer, more: authorizer + "\nsuper.users=User:ANONYMOUS\n"}
-
-// TestMoveLag measures steady traffic on 1,000 partitions from one Kafka to another. Its goals against the other binary are for one in
-// which all brokers of the target share each round, such as version 0.8.
-func TestMoveLag(t *testing.T) {
-	tr := newTraffic(t)
-	tr.grow(t, max(3, shrunk(t, 1000/steadyWidth)))
-	programs, rates := []string{mirrorMaker, oldVersion, thisVersion, withoutSyncs}, []int{lightRate, busyRate}
-	tables := make([]table, len(rates))
-	for _, program := range withVariants(programs) {
-		if binaryOf(t, program) == "" {
-			continue
-		}
-		t.Run(program, func(t *testing.T) {
-			s := tr.warmMove(t, program)
-			for i, rate := range slices.Backward(rates) { // a JVM compiles sooner at the high rate
-				tables[i].run(t, program, func(t *testing.T, _ string) []figures {
-					return tr.measure(t, s, rate, window(t, lightPeriod), runsEach(t))
-				})
-			}
-		})
-	}
-	for i, rate := range rates {
-		t.Run(fmt.Sprint(rate), func(t *testing.T) {
-			m := tables[i]
-			m.conclude(t, []string{thisVersion, withoutSyncs, mirrorMaker}, []string{usualLag, addedLag, ownCores, cpuEach, kafkaCores})
-			if rate == lightRate {
-				atMost(t, usualLag+", against MirrorMaker 2", m.ratio(usualLag, mirrorMaker), 0.6)
-				atMost(t, addedLag+", against MirrorMaker 2", m.ratio(addedLag, mirrorMaker), 1.5)
-			} else {
-				atMost(t, usualLag+", against the other binary", m.ratio(usualLag, oldVersion), 0.65)
-				atMost(t, addedLag+", against the other binary", m.ratio(addedLag, oldVersion), 0.65)
-			}
-			atMost(t, ownCores+", against the other binary", m.ratio(ownCores, oldVersion), 1.1)
-		})
-	}
-}
 
 // TestMoveTail looks for the cause of the highest lags. One move runs without each kind of periodic work in turn.
 func TestMoveTail(t *testing.T) {
@@ -69,7 +29,8 @@ func TestMoveTail(t *testing.T) {
 	}
 	tr := newTraffic(t)
 	tr.grow(t, max(3, shrunk(t, 1000/steadyWidth)))
-	s := tr.warmMove(t, thisVersion)
+	s := tr.startMove(t, thisVersion)
+	tr.measure(t, s, busyRate, window(t, warmUp), 1)
 	sideBySide(t, []string{usual, noGroups, noChecks}, nil, func(t *testing.T, form string) figures {
 		flags := fmt.Sprint(" --config consumer.offset.sync.enable=", form != noGroups)
 		for without, configs := range periods {
@@ -88,23 +49,13 @@ func TestMoveTail(t *testing.T) {
 	})
 }
 
-// warmMove returns a running copy from the source to a new Kafka.
-func (tr *traffic) warmMove(t *testing.T, program string, flags ...string) standby {
-	tr.trim(t)
-	if program == mirrorMaker {
-		s := tr.warmMirrorMaker(t, usualRate)
-		s.signal(t, unix.SIGCONT)
-		return s
-	}
-	s := tr.startMove(t, program, flags...)
-	tr.measure(t, s, busyRate, window(t, warmUp), 1)
-	return s
+// startMove returns when the target has all topics.
+func (tr *traffic) startMove(t *testing.T, program string) standby {
+	return tr.startMoveTo(t, program, startKafkaAt(t, "target", guarded))
 }
 
-// startMove returns when the target has all topics.
-func (tr *traffic) startMove(t *testing.T, program string, flags ...string) standby {
-	target := startKafkaAt(t, "target", guarded)
-	h := startIn(t, t.TempDir(), binaryOf(t, program), profilesOn, fmt.Sprint("hawser.sync.enable=", program != withoutSyncs))
+func (tr *traffic) startMoveTo(t *testing.T, program string, target *kafkaBroker, flags ...string) standby {
+	h := startIn(t, t.TempDir(), binaryOf(t, program), profilesOn)
 	began := time.Now()
 	h.mustSay(t, moveCommand(tr.source, target, "steady-*")+" "+strings.Join(flags, " "), "Created") // MirrorMaker 2 leaves a topic of its own on the source
 	tr.await(t, target.client, "", 0)

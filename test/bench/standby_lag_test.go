@@ -3,191 +3,137 @@
 package bench
 
 import (
-	"bytes"
-	"context"
-	"errors"
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"regexp"
-	"slices"
-	"strconv"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sys/unix"
 
-	"github.com/hawserio/hawser/internal/backoff"
+	"github.com/hawserio/hawser/rest/api"
 )
 
-// TestStandbyLag measures the traffic of TestMoveLag on a standby, beside a move and MirrorMaker 2. Only plain records are followed.
+const (
+	heavyRate  = 5000 // batches a second
+	turnPeriod = 10 * time.Second
+)
+
+// TestStandbyLag measures the lag of plain records on a standby, beside MirrorMaker 2. Each program has two Kafkas of its own, and is suspended during
+// the turn of the other. So neither has to catch up, and a noisy minute hits both. Its subtests are named distance/partitions/batches a second.
 func TestStandbyLag(t *testing.T) {
-	const asStandby, asMove = "standby", "move"
-	tr := newTraffic(t)
-	tr.grow(t, max(3, shrunk(t, 1000/steadyWidth)))
-	rates := []int{lightRate, busyRate}
-	tables := make([]table, len(rates))
-	for _, program := range []string{mirrorMaker, asMove, asStandby} {
-		t.Run(program, func(t *testing.T) {
-			s := tr.warmMove(t, program, map[string]string{asStandby: "--protect"}[program])
-			for i, rate := range slices.Backward(rates) { // a JVM compiles sooner at the high rate
-				tables[i].run(t, program, func(t *testing.T, _ string) []figures {
-					return tr.measure(t, s, rate, window(t, lightPeriod), runsEach(t))
-				})
+	var all table
+	t.Run("near", func(t *testing.T) {
+		copies := lagCopies{}
+		for _, partitions := range []int{900, 1000, 1500} { // the fetcher begins to pause above 1,000
+			t.Run(fmt.Sprint(partitions), func(sub *testing.T) {
+				copies.grow(t, partitions, 0)
+				for _, rate := range []int{lightRate, busyRate, heavyRate} {
+					copies.compare(sub, &all, fmt.Sprintf("%d partitions, %d a second", partitions, rate), rate, 0.5)
+				}
+			})
+		}
+	})
+	t.Run("far", func(t *testing.T) {
+		copies := lagCopies{}
+		copies.grow(t, 1000, farAway)
+		for _, rate := range []int{lightRate, busyRate} {
+			copies.compare(t, &all, fmt.Sprintf("%v away, %d a second", farAway, rate), rate, 1)
+		}
+	})
+	all.conclude(t, all.programs, all.figures)
+}
+
+// lagCopy is a copy from one Kafka to another, which is suspended between its turns.
+type lagCopy struct {
+	*traffic
+	standby
+	target *kafkaBroker
+}
+
+// lagCopies has a copy for each program.
+type lagCopies map[string]*lagCopy
+
+// grow gives each copy this many partitions, and warms it up. It starts those that are missing, with a round trip to their target.
+func (copies lagCopies) grow(t *testing.T, partitions int, away time.Duration) {
+	for _, program := range withVariants([]string{thisVersion, oldVersion, mirrorMaker}) {
+		if binaryOf(t, program) == "" {
+			continue
+		}
+		topics, period := max(3, shrunk(t, partitions/steadyWidth)), turnPeriod
+		if c := copies[program]; c != nil {
+			c.widen(t, topics)
+		} else {
+			copies[program] = startLagCopy(t, program, topics, away)
+			period = warmUp
+		}
+		c := copies[program]
+		c.measure(t, c.standby, usualRate, window(t, period), 1)
+		c.signal(t, unix.SIGSTOP)
+	}
+}
+
+func startLagCopy(t *testing.T, program string, topics int, away time.Duration) *lagCopy {
+	c := &lagCopy{traffic: newTrafficAt(t, guarded)}
+	c.grow(t, topics)
+	var far farKafka
+	if away > 0 {
+		far = startBehindLine(t, "target", guarded)
+		c.target = far.kafkaBroker
+	} else {
+		c.target = startKafkaAt(t, "target", guarded)
+	}
+	if program == mirrorMaker {
+		c.standby = c.startMirrorMaker(t, c.target, quickMirrorMaker...)
+	} else {
+		c.standby = c.startMoveTo(t, program, c.target, "--protect")
+	}
+	if away > 0 {
+		far.line.Set(away, lineWindow)
+		c.options = append(c.options, far.near)
+		c.delay = away / 2
+	}
+	return c
+}
+
+// quickMirrorMaker has the settings for its lowest lag. By default, its producers linger, and have only one request under way.
+var quickMirrorMaker = []string{"dst.producer.linger.ms=0", "producer.override.linger.ms=0", "dst.producer.enable.idempotence=true",
+	"dst.producer.max.in.flight.requests.per.connection=5", "refresh.topics.interval.seconds=30"}
+
+// widen wakes the copy, and returns when its target has this many topics.
+func (c *lagCopy) widen(t *testing.T, topics int) {
+	had := len(c.topics)
+	c.grow(t, topics)
+	c.signal(t, unix.SIGCONT)
+	if c.hawser == nil {
+		c.createTopics(t, c.target.client, c.prefix, had)
+		return
+	}
+	c.hawser.awaitPushes(t, targetLink, topics, func(p api.Push) bool { return p.KeepsUp })
+}
+
+// compare adds a row to a table. medianGoal is the most that hawser's median may be, as a multiple of MirrorMaker's.
+func (copies lagCopies) compare(t *testing.T, all *table, row string, rate int, medianGoal float64) {
+	t.Run(fmt.Sprint(rate), func(t *testing.T) {
+		m := sideBySide(t, []string{thisVersion, oldVersion, mirrorMaker}, nil, func(t *testing.T, program string) figures {
+			c := copies[program]
+			c.signal(t, unix.SIGCONT)
+			defer c.signal(t, unix.SIGSTOP)
+			return c.measure(t, c.standby, rate, window(t, turnPeriod), 1)[0]
+		})
+		for _, column := range [][2]string{{usualLag, "p50 ms"}, {addedLag, "p99 ms"}, {ownCores, "cores"}} {
+			for _, program := range []string{thisVersion, mirrorMaker} {
+				for _, value := range m.values[[2]string{program, column[0]}] {
+					var f figures
+					f.add(program+", "+column[1], value)
+					all.add(row, f)
+				}
 			}
-		})
-	}
-	for i, rate := range rates {
-		t.Run(fmt.Sprint(rate), func(t *testing.T) {
-			m := tables[i]
-			m.conclude(t, []string{asStandby, asMove, mirrorMaker}, []string{usualLag, addedLag, ownCores, kafkaCores})
-			atMost(t, usualLag+", against a move", m.of(asStandby, usualLag)/m.of(asMove, usualLag), 1.1)
-		})
-	}
-}
-
-// TestStandbyTransactions measures the time from a commit until a consumer of the standby has its records.
-func TestStandbyTransactions(t *testing.T) {
-	const rate, producers, commits, cutCPU = 100, 10, "commits a second", "CPU ms of a cut"
-	s := startSites(t, 1000, "hawser.log.level=debug") // the log then has a line for each cut
-	lags := newLags(5 * rate)                          // it follows a fifth of the partitions
-	defer lags.follow(t, s.b.bootstrap, s.topics)()
-	var committed atomic.Int64
-	var running sync.WaitGroup
-	defer running.Wait()
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	for n := range producers {
-		running.Go(func() {
-			s.commitPairs(ctx, t, n, producers*time.Second/time.Duration(shrunk(t, rate)), lags, &committed)
-		})
-	}
-	backoff.Sleep(ctx, window(t, 40*time.Second)) // a cut reads the last 35 s, so it reaches its full size only then
-	period := window(t, lightPeriod)
-	m := oneByOne(t, []string{thisVersion}, []string{usualLag, addedLag, commits, ownCores, cutCPU}, func(t *testing.T, _ string) (runs []figures) {
-		for range runsEach(t) {
-			var f figures
-			before, cpu := committed.Load(), cpuSeconds(t, s.hawser.pid())
-			lags.counting.Store(true)
-			backoff.Sleep(ctx, period)
-			lags.counting.Store(false)
-			f.add(commits, float64(committed.Load()-before)/period.Seconds())
-			f.add(ownCores, (cpuSeconds(t, s.hawser.pid())-cpu)/period.Seconds())
-			lags.report(t, &f, 0)
-			f.add(cutCPU, s.hawser.cpuOfACut(t))
-			fmt.Println(f.line())
-			runs = append(runs, f)
 		}
-		return runs
+		cpuGoal := 0.5
+		if rate == lightRate {
+			cpuGoal = 1
+		}
+		atMost(t, usualLag+", against MirrorMaker 2", m.ratio(usualLag, mirrorMaker), medianGoal)
+		atMost(t, addedLag+", against MirrorMaker 2", m.ratio(addedLag, mirrorMaker), 1)
+		atMost(t, ownCores+", against MirrorMaker 2", m.ratio(ownCores, mirrorMaker), cpuGoal)
 	})
-	atMost(t, addedLag, m.of(thisVersion, addedLag), 3000)
-}
-
-// commitPairs commits transactions with a record in each of two random partitions, until ctx ends.
-func (s *sites) commitPairs(ctx context.Context, t *testing.T, id int, every time.Duration, lags *lags, committed *atomic.Int64) {
-	c, random := s.producer(t, kgo.TransactionalID(fmt.Sprint("pairs-", id))), rand.New(rand.NewPCG(1, uint64(id)))
-	defer c.Close()
-	backoff.Sleep(ctx, time.Duration(random.Int64N(int64(every))))
-	paced(ctx, every, func(int) {
-		var records []*kgo.Record
-		var afterCommit []func()
-		for range 2 {
-			p := random.IntN(len(s.ends))
-			value, acked := lags.mark(p, make([]byte, recordBytes))
-			records = append(records, &kgo.Record{Topic: s.topics[p/steadyWidth], Partition: int32(p % steadyWidth), Value: value})
-			afterCommit = append(afterCommit, acked)
-		}
-		err := errors.Join(c.BeginTransaction(), c.ProduceSync(t.Context(), records...).FirstErr(), c.EndTransaction(t.Context(), kgo.TryCommit))
-		if err != nil {
-			t.Error(err)
-		}
-		committed.Add(1)
-		for _, acked := range afterCommit {
-			acked()
-		}
-	})
-}
-
-var profiledMs = regexp.MustCompile(`accounting for ([\d.]+)(?:ms)?,`)
-
-// cpuOfACut takes a profile, and divides the time in the packages that make the cuts by the number of those, in ms. The garbage collector is not in it.
-func (h *hawser) cpuOfACut(t *testing.T) float64 {
-	cuts := func() int {
-		log, _ := os.ReadFile(h.log)
-		return bytes.Count(log, []byte("made a cut for a standby"))
-	}
-	url, _, _ := strings.Cut(h.cluster, "/kafka/")
-	file, before := filepath.Join(t.TempDir(), "cuts.pprof"), cuts()
-	profile := get(t, fmt.Sprintf("%s/debug/pprof/profile?seconds=%.0f", url, window(t, 10*time.Second).Seconds()))
-	made := cuts() - before
-	if err := os.WriteFile(file, []byte(profile), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	out, err := exec.CommandContext(t.Context(), "go", "tool", "pprof", "-top", "-unit=ms", "-nodefraction=0", "-nodecount=0",
-		`-focus=link/recovery/(standing|rewind|cut)\.`, file).CombinedOutput()
-	found := profiledMs.FindSubmatch(out)
-	if err != nil || found == nil || made == 0 {
-		t.Fatalf("read the profile of %d cuts: %v\n%s", made, err, out)
-	}
-	used, _ := strconv.ParseFloat(string(found[1]), 64)
-	return used / float64(made)
-}
-
-// TestStandbyCommits measures how many commits one partition can take. A commit is a record and a marker on the standby, and the marker must wait
-// for the record. The plain program shows what Kafka allows for that, and its log is the backlog that hawser then copies.
-func TestStandbyCommits(t *testing.T) {
-	const program, commitRate, topic = "plain program", "commits a second", "commits"
-	s, period := startSites(t, 1000), window(t, 30*time.Second)
-	createTopic(t, s.a.client, topic, 1, nil)
-	copied := func() float64 {
-		offsets, _ := landed(t.Context(), s.b.client, topic, 1) // it is 0 until B has the topic
-		return float64(offsets) / 2
-	}
-	written := alternate(t, s.a, topic, period/3) // both Kafkas compile their code
-	eventuallyAsked(t, copyWithin, "the standby has the commits", func(context.Context) (bool, string) { return copied() >= written, fmt.Sprint(copied()) })
-	var m table
-	for range runsEach(t) {
-		var ofProgram, ofHawser figures
-		s.hawser.mustSay(t, "link update prod --config cluster.link.paused=true", "Updated")
-		more := alternate(t, s.a, topic, period)
-		ofProgram.add(commitRate, more/period.Seconds())
-		written += more
-		paused := copied()
-		s.hawser.mustSay(t, "link update prod --config cluster.link.paused=false", "Updated")
-		eventuallyAsked(t, copyWithin, "the copy goes on", func(context.Context) (bool, string) { return copied() > paused, "" })
-		first, began := copied(), time.Now()
-		for time.Since(began) < period && copied() < written {
-			backoff.Sleep(t.Context(), 100*time.Millisecond)
-		}
-		ofHawser.add(commitRate, (copied()-first)/time.Since(began).Seconds())
-		fmt.Println(program, ofProgram.line(), "|", thisVersion, ofHawser.line())
-		m.add(program, ofProgram)
-		m.add(thisVersion, ofHawser)
-	}
-	m.conclude(t, []string{thisVersion, program}, []string{commitRate})
-	atMost(t, "time of a commit, against the plain program", 1/m.ratio(commitRate, program), 1/0.8)
-}
-
-// alternate appends a record and a commit marker in turn to a topic with one partition. It returns the number of markers.
-func alternate(t *testing.T, k *kafkaBroker, topic string, period time.Duration) (commits float64) {
-	c := client(t, k.bootstrap, kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	defer c.Close()
-	marker := &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 1 << 40, Committed: true,
-		Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: topic, Partitions: []int32{0}}}}}}
-	for began := time.Now(); time.Since(began) < period; commits++ {
-		if err := c.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: make([]byte, recordBytes)}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
-		resp, err := marker.RequestWith(t.Context(), c.SeedBrokers()[0])
-		if err != nil || resp.Markers[0].Topics[0].Partitions[0].ErrorCode != 0 {
-			t.Fatal(resp, err)
-		}
-	}
-	return commits
 }

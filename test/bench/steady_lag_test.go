@@ -26,6 +26,7 @@ type lags struct {
 	every    int    // one in so many partitions
 	prefix   []byte // of the values that count. Their index in trips follows
 	counting atomic.Bool
+	delay    time.Duration // is taken off each lag
 
 	mu    sync.Mutex
 	trips []trip
@@ -66,7 +67,7 @@ func (l *lags) note(value []byte, change func(*trip)) {
 }
 
 // follow consumes the sample with several consumers, because a Kafka visits all partitions of a consumer for each fetch.
-func (l *lags) follow(t *testing.T, address string, topics []string) (stop func()) {
+func (l *lags) follow(t *testing.T, address string, topics []string, options ...kgo.Opt) (stop func()) {
 	const partitionsEach = 50
 	var sample []int
 	for p := range len(topics) * steadyWidth {
@@ -85,7 +86,7 @@ func (l *lags) follow(t *testing.T, address string, topics []string) (stop func(
 			}
 			from[topic][int32(p%steadyWidth)] = kgo.NewOffset().AtEnd()
 		}
-		c := client(t, address, kgo.ConsumePartitions(from))
+		c := client(t, address, append(options, kgo.ConsumePartitions(from))...)
 		consumers.Go(func() {
 			defer c.Close()
 			for ctx.Err() == nil {
@@ -115,7 +116,7 @@ func (l *lags) report(t *testing.T, f *figures, sync time.Duration) {
 	var all, whole []time.Duration
 	var pause, fetch, rest, tapped time.Duration
 	for _, p := range trips {
-		all, whole = append(all, p.read.Sub(p.acked)), append(whole, p.read.Sub(p.sent))
+		all, whole = append(all, p.read.Sub(p.acked)-l.delay), append(whole, p.read.Sub(p.sent)-l.delay)
 		if !p.fetched.IsZero() {
 			waited := max(p.asked.Sub(p.acked), 0)
 			pause, fetch, rest, tapped = pause+waited, fetch+p.fetched.Sub(p.acked)-waited, rest+p.read.Sub(p.fetched), tapped+1

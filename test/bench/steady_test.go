@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sys/unix"
 
 	"github.com/hawserio/hawser/internal/backoff"
@@ -176,19 +177,25 @@ type standby struct {
 	pids    []int   // the copier, and then its target if that is another process
 	volume  *volume // nil if its writes are not counted
 	hawser  *hawser
+	options []kgo.Opt     // with which clients reach it without a line
+	delay   time.Duration // of that line, one way. It does not count as lag
 }
 
 // warmMirrorMaker leaves it suspended. Its session outlasts that, so it keeps its tasks and its compiled code for all runs.
 func (tr *traffic) warmMirrorMaker(t *testing.T, rate int) standby {
-	target := startKafka(t, "target")
-	tr.createTopics(t, target.client, "src.", 0)
-	// With batches of 1 MiB, its memory would hold only 128 partitions.
-	mm := startMirrorMaker(t, "src", tr.source, target, "steady-.*", "5", "dst.producer.batch.size=32768", "producer.override.batch.size=32768",
-		"dst.session.timeout.ms=1800000", "dst.rebalance.timeout.ms=1800000")
-	s := standby{address: target.bootstrap, prefix: "src.", skipped: tr.records.Load(), pids: []int{mm.pid(), target.pid()}}
+	s := tr.startMirrorMaker(t, startKafka(t, "target"))
 	tr.measure(t, s, rate, window(t, warmUp), 1)
 	s.signal(t, unix.SIGSTOP)
 	return s
+}
+
+func (tr *traffic) startMirrorMaker(t *testing.T, target *kafkaBroker, settings ...string) standby {
+	tr.createTopics(t, target.client, "src.", 0)
+	// With batches of 1 MiB, its memory would hold only 128 partitions.
+	always := []string{"dst.producer.batch.size=32768", "producer.override.batch.size=32768", "dst.session.timeout.ms=1800000",
+		"dst.rebalance.timeout.ms=1800000"}
+	mm := startMirrorMaker(t, "src", tr.source, target, "steady-.*", "5", append(always, settings...)...)
+	return standby{address: target.bootstrap, prefix: "src.", skipped: tr.records.Load(), pids: []int{mm.pid(), target.pid()}}
 }
 
 func (s standby) signal(t *testing.T, signal unix.Signal) {
@@ -232,7 +239,7 @@ func (tr *traffic) startCopy(t *testing.T, program string, counted bool) standby
 // measure counts the traffic after its first seconds, in windows of a period. It returns the first n in a row that do not improve.
 func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Duration, n int) (windows []figures) {
 	tr.rate = shrunk(t, rate)
-	producer, reader := tr.producer(t), client(t, s.address)
+	producer, reader := tr.producer(t), client(t, s.address, s.options...)
 	defer producer.Close()
 	defer reader.Close()
 	if s.pids != nil {
@@ -244,10 +251,11 @@ func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Durati
 	}
 	syncDisk(t)
 	lags := newLags(rate)
+	lags.delay = s.delay
 	defer tr.tap.watch(lags)()
 	warm := 2 * time.Second
 	if s.pids != nil {
-		defer lags.follow(t, s.address, tr.named(s.prefix))()
+		defer lags.follow(t, s.address, tr.named(s.prefix), s.options...)()
 		warm = 4 * time.Second
 	}
 	if s.hawser != nil {

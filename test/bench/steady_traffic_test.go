@@ -44,9 +44,10 @@ type traffic struct {
 	bytes   atomic.Int64
 }
 
-func newTraffic(t *testing.T) *traffic {
-	at := here
-	at.more = "log.retention.check.interval.ms=86400000\n" // or a run would pay for deleting the segments of the one before it
+func newTraffic(t *testing.T) *traffic { return newTrafficAt(t, here) }
+
+func newTrafficAt(t *testing.T, at place) *traffic {
+	at.more += "log.retention.check.interval.ms=86400000\n" // or a run would pay for deleting the segments of the one before it
 	at.tap = new(tap)
 	return &traffic{source: startKafkaAt(t, "source", at), tap: at.tap}
 }

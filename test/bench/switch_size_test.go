@@ -35,18 +35,23 @@ type farKafka struct {
 }
 
 func startFarKafka(t *testing.T) farKafka {
+	at := here
+	at.more = authorizer + "\nallow.everyone.if.no.acl.found=true\nlog.index.size.max.bytes=100000\nbroker.session.timeout.ms=120000\n"
+	return startBehindLine(t, "source", at)
+}
+
+// startBehindLine leaves the line without a delay.
+func startBehindLine(t *testing.T, name string, at place) farKafka {
 	line, err := distance.New("", 0, lineWindow)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(line.Close)
-	at := here
 	at.line = line
-	at.more = authorizer + "\nallow.everyone.if.no.acl.found=true\nlog.index.size.max.bytes=100000\nbroker.session.timeout.ms=120000\n"
 	at.dialer = func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return here.dialer(ctx, network, line.Target())
 	}
-	return farKafka{startKafkaAt(t, "source", at), line, kgo.Dialer(at.dialer)}
+	return farKafka{startKafkaAt(t, name, at), line, kgo.Dialer(at.dialer)}
 }
 
 // unfence removes what a hawser has left on the source.
