@@ -10,7 +10,7 @@ import (
 )
 
 // Scan passes batches to yield in order, from the one with offset from (or the next one) to the end that the log had when Scan was
-// called. A batch is valid until yield returns. With headersOnly, a batch has only its header, and an empty payload. Scan checks
+// called. A batch is valid until yield returns. With headersOnly, only control batches have their payload. Scan checks
 // headers but not CRCs. An error of yield stops the scan and is returned unchanged. Scan returns ErrOutOfRange like Read, and an
 // error if the log is truncated meanwhile.
 func (l *Log) Scan(from kafka.Offset, headersOnly bool, yield func(batch.Batch) error) error {
@@ -66,7 +66,7 @@ func (l *Log) scanSegment(spot spot, from kafka.Offset, headersOnly bool, yield 
 		return err
 	}
 	defer v.file.release()
-	s := scanner{file: v.file, pos: v.positionOf(from), end: v.size, chunk: walkChunk, heads: headersOnly}
+	s := scanner{file: v.file, pos: v.positionOf(from), end: v.size, chunk: walkChunk, heads: headersOnly, controls: true}
 	for {
 		b, n, err := s.next()
 		if errors.Is(err, io.EOF) {

@@ -19,11 +19,12 @@ const (
 // scanner reads the batches of a file one after another. A batch is valid until the next call. The buffer grows to the size of the
 // largest batch, which is limited by the size of the file.
 type scanner struct {
-	file  io.ReaderAt
-	pos   int64 // of the next batch
-	end   int64 // bytes from here on are ignored
-	chunk int
-	heads bool // return only headers: batches have HeaderSize bytes
+	file     io.ReaderAt
+	pos      int64 // of the next batch
+	end      int64 // bytes from here on are ignored
+	chunk    int
+	heads    bool // return only headers: batches have HeaderSize bytes
+	controls bool // return control batches whole all the same
 
 	buf   []byte
 	start int64 // position of buf[0]
@@ -73,7 +74,7 @@ func (s *scanner) next() (b batch.Batch, size int64, err error) {
 	if size > s.end-s.pos {
 		return nil, 0, batch.ErrShort
 	}
-	if s.heads {
+	if isWanted := s.controls && b.IsControl(); s.heads && !isWanted {
 		s.pos += size
 		return b, size, nil
 	}

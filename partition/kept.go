@@ -150,14 +150,9 @@ func (p *Partition) ScanHeaders(from, to kafka.Offset, yield func(batch.Batch) e
 	if from < p.Offsets().FreedTo {
 		return ErrFreed
 	}
-	err := p.log.Scan(from, true, func(b batch.Batch) (err error) {
+	err := p.log.Scan(from, true, func(b batch.Batch) error {
 		if b.BaseOffset() >= to {
 			return errNothingToDo // far enough
-		}
-		if b.IsControl() {
-			if b, err = p.batchAt(b.BaseOffset()); err != nil {
-				return err
-			}
 		}
 		return yield(b)
 	})

@@ -196,13 +196,6 @@ func (p *Partition) rebuild(jumps []meta.Jump) error {
 			}
 			// The scan begins with the batch that has offset from. A log can start inside a batch, and the rest of it can belong to
 			// an open transaction.
-			if b.IsControl() {
-				whole, err := p.batchAt(b.BaseOffset())
-				if err != nil {
-					return err
-				}
-				b = whole
-			}
 			d.replay(b, jumps, nowMs)
 			return nil
 		})
@@ -216,21 +209,6 @@ func (p *Partition) rebuild(jumps []meta.Jump) error {
 	d.dropBelow(start)
 	p.derived = d
 	return nil
-}
-
-// batchAt reads the batch with this offset.
-func (p *Partition) batchAt(offset kafka.Offset) (batch.Batch, error) {
-	slice, err := p.log.Read(offset, offset+1, batch.HeaderSize, true)
-	if err != nil {
-		return nil, err
-	}
-	defer slice.Close()
-	bytes, err := slice.Bytes()
-	if err != nil {
-		return nil, err
-	}
-	b, _, err := batch.Split(bytes)
-	return b, err
 }
 
 // loadSnapshot reads the newest usable snapshot, nil if there is none. It deletes snapshots that end above end, which are from

@@ -4,6 +4,8 @@ package parallel
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -31,12 +33,25 @@ func Errors[T any](limit int, items []T, do func(i int, item T) error) []error {
 
 // All is like Do, and returns the first error. The other items still get their turn.
 func All[T any](limit int, items []T, do func(i int, item T) error) error {
-	var g errgroup.Group
-	g.SetLimit(limit)
-	for i, item := range items {
-		g.Go(func() error { return do(i, item) })
+	var (
+		workers sync.WaitGroup
+		taken   atomic.Int64
+		first   atomic.Pointer[error]
+	)
+	for range min(limit, len(items)) { // a goroutine for each item would cost more than most calls do
+		workers.Go(func() {
+			for i := int(taken.Add(1)) - 1; i < len(items); i = int(taken.Add(1)) - 1 {
+				if err := do(i, items[i]); err != nil {
+					first.CompareAndSwap(nil, new(err))
+				}
+			}
+		})
 	}
-	return g.Wait()
+	workers.Wait()
+	if err := first.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // UntilError is like All, but the first error cancels the calls that run, and leaves out the rest.

@@ -14,9 +14,9 @@ import (
 
 // producer is what is known of a producer ID.
 type producer struct {
-	id              string         // transactional
-	commits         []*transaction // with a PrepareCommit, in order
-	firstMs, lastMs int64          // of its states; 0 without any
+	id              string                                  // transactional
+	commits         map[kafka.TopicPartition][]*transaction // with a PrepareCommit, in order
+	firstMs, lastMs int64                                   // of its states; 0 without any
 	of              map[*Run]*transaction
 }
 
@@ -25,7 +25,8 @@ func (d *deciding) readStates() {
 	for tp, log := range d.Logs {
 		for _, r := range log.Runs {
 			if d.producers[r.Producer] == nil && (tp.Topic != kafka.ConsumerOffsetsTopic || len(r.Consumed) > 0) {
-				d.producers[r.Producer] = &producer{id: fmt.Sprintf("(producer %d)", r.Producer), of: map[*Run]*transaction{}}
+				d.producers[r.Producer] = &producer{id: fmt.Sprintf("(producer %d)", r.Producer), of: map[*Run]*transaction{},
+					commits: map[kafka.TopicPartition][]*transaction{}}
 			}
 		}
 	}
@@ -48,7 +49,10 @@ func (d *deciding) readStates() {
 			t := &transaction{id: s.ID, producer: s.Producer, epoch: s.Epoch, ownEpoch: s.OwnEpoch, preparedMs: s.AtMs, closedMs: math.MaxInt64,
 				runs: map[kafka.TopicPartition]*Run{}}
 			t.partitions = slices.DeleteFunc(slices.Clone(s.Partitions), func(tp kafka.TopicPartition) bool { _, has := d.Logs[tp]; return !has })
-			p.commits, d.byID[s.ID] = append(p.commits, t), append(d.byID[s.ID], t)
+			for _, tp := range t.partitions {
+				p.commits[tp] = append(p.commits[tp], t)
+			}
+			d.byID[s.ID] = append(d.byID[s.ID], t)
 			prepared[s.ID] = t
 		}
 	}
@@ -73,10 +77,8 @@ func (d *deciding) match(tp kafka.TopicPartition, log Log) {
 	for _, r := range log.Runs {
 		if p, seen := d.producers[r.Producer], (instance{r.Producer, -1}); p != nil && commits[seen] == nil {
 			commits[seen] = []*transaction{}
-			for _, t := range p.commits {
-				if slices.Contains(t.partitions, tp) {
-					commits[instance{r.Producer, t.epoch}] = append(commits[instance{r.Producer, t.epoch}], t)
-				}
+			for _, t := range slices.Compact(p.commits[tp]) { // a damaged state could name a partition twice
+				commits[instance{r.Producer, t.epoch}] = append(commits[instance{r.Producer, t.epoch}], t)
 			}
 		}
 	}
