@@ -251,7 +251,8 @@ func brokerOwnKeys() []Key {
 		Key{Name: "hawser.sync.bytes", Type: Long, Default: "33554432", Fixed: true,
 			Doc: "Number of unsynced bytes in all partitions that starts a sync to disk immediately."}.with(atLeast(1)),
 		Key{Name: "hawser.sync.delay.ms", Type: Long, Default: "10", Fixed: true,
-			Doc: "Maximum time in ms before mirrored records are synced to disk. Records from producers are synced immediately."}.with(between(0, 10000)),
+			Doc: "Maximum time in ms before mirrored records are synced to disk. Records from producers are synced immediately. On a " +
+				"local disk, so are those that go on to another Kafka."}.with(between(0, 10000)),
 		{Name: "hawser.sync.enable", Type: Bool, Default: "true", Fixed: true,
 			Doc: "Syncs records to disk before consumers can read them. Use false only for benchmarks: a power failure then loses acknowledged " +
 				"records."},

@@ -21,6 +21,8 @@ type Mirrored struct {
 	// Unhurried says that no consumer waits for the batches, as in a link's copy of the source's commits. Only some syncs per second can skip the
 	// delay, so these batches leave them to others. They share the next sync of another partition, or wait for the delay.
 	Unhurried bool
+	// Pushed says that a Kafka gets the batches after their sync. If small syncs share a journal, they do not wait for the delay.
+	Pushed bool
 }
 
 // Errors of AppendMirrored. Fetchers distinguish them with errors.Is.
@@ -73,7 +75,7 @@ func (p *Partition) AppendMirrored(ctx context.Context, m Mirrored) error {
 		return err
 	}
 	p.useRoom(int64(len(r.bytes)))
-	p.owner.syncer.appended(p, len(r.bytes), p.visible.mirroredNeed(), appendHint{more: m.More, unhurried: m.Unhurried})
+	p.owner.syncer.appended(p, len(r.bytes), p.visible.mirroredNeed(), appendHint{more: m.More, unhurried: m.Unhurried, pushed: m.Pushed})
 	return nil
 }
 

@@ -250,6 +250,21 @@ func (p Producer) Transactional() bool {
 	return p.TxnStart != kafka.NoOffset || p.CoordinatorEpoch >= 0
 }
 
+// KnowsTransactions reports whether one of Producers is transactional.
+func (p *Partition) KnowsTransactions() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.derived == nil {
+		return false
+	}
+	for _, s := range p.derived.byID {
+		if (Producer{CoordinatorEpoch: s.coordinatorEpoch, TxnStart: s.txnStart}).Transactional() {
+			return true
+		}
+	}
+	return false
+}
+
 // Producers returns the producers that the partition knows, in any order.
 func (p *Partition) Producers() []Producer {
 	p.mu.Lock()

@@ -75,8 +75,8 @@ type dirtiness struct {
 	wait    clientWait
 }
 
-// appendHint has Mirrored.More and Mirrored.Unhurried of an append.
-type appendHint struct{ more, unhurried bool }
+// appendHint has Mirrored.More, Mirrored.Unhurried and Mirrored.Pushed of an append.
+type appendHint struct{ more, unhurried, pushed bool }
 
 // need says how soon a partition must be synced.
 type need int8
@@ -236,11 +236,18 @@ func (s *syncer) enqueue(p *Partition) {
 		s.bursts++
 	}
 	switch {
-	case s.closed || s.waiting > 0 || s.unsynced >= s.lazyBytes || s.isQuiet(p):
+	case s.closed || s.waiting > 0 || s.unsynced >= s.lazyBytes:
+		s.hurry()
+	case s.isAwaitedByPush(p), s.isQuiet(p):
 		s.hurry()
 	case len(s.lazy) == 1:
 		s.timer.Reset(s.delay)
 	}
+}
+
+// isAwaitedByPush reports whether the delay would add to the lag of a standby. The journal still collects the appends that arrive during its write.
+func (s *syncer) isAwaitedByPush(p *Partition) bool {
+	return p.dirty.last.pushed && !s.unsafeMode && p.dirty.bytes < s.sharedBelow
 }
 
 // isQuiet reports whether waiting would probably collect nothing more, in this partition or in others. If nobody waits for syncs, the

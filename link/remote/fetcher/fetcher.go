@@ -144,6 +144,7 @@ type Config struct {
 	Backoff      time.Duration // replica.fetch.backoff.ms
 	MetadataAge  time.Duration // metadata.max.age.ms
 	KeepHoles    bool          // retention is not synced, so older records stay before a gap
+	Pushed       bool          // the link has a target, which waits for the records
 }
 
 // Assignment is a partition to mirror.

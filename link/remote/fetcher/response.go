@@ -248,9 +248,10 @@ func (q *part) append(f *Fetched, c parsed) bool {
 	q.backlogged.Store(behind >= backlogBegins || q.backlogged.Load() && behind >= backlogEnds)
 	q.noteBehind(behind)
 	put := func(bs batch.Batches) error {
+		isInternal := kafka.IsInternal(q.Source.Topic)
 		return q.target(func() error {
 			return q.Target.AppendMirrored(q.ctx, partition.Mirrored{Generation: q.asked.generation, FetchedAt: q.asked.offset, Batches: bs,
-				Behind: behind, More: f.more, Unhurried: kafka.IsInternal(q.Source.Topic)})
+				Behind: behind, More: f.more, Unhurried: isInternal, Pushed: q.pool.cfg.Load().Pushed && !isInternal})
 		})
 	}
 	gaps := q.epochGaps(c.whole, c.last)

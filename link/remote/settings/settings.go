@@ -325,6 +325,7 @@ func readFetch(r reader, include []string) fetcher.Config {
 		Backoff:      r.millis("replica.fetch.backoff.ms", time.Second),
 		MetadataAge:  r.millis("metadata.max.age.ms", 10*time.Second),
 		KeepHoles:    !configplan.FollowsLogStart(include),
+		Pushed:       r.text(config.TargetLink) != "",
 	}
 }
 

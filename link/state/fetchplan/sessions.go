@@ -15,15 +15,16 @@ const (
 	QuietSessionsMost = 32
 	// A small session has about SmallSession partitions, and a large one largeSession.
 	SmallSession, largeSession = 96, 1536
-	// In small sessions, each batch gets a fetch of its own. Above quietRateMost batches a second, few large sessions that pause cost less. The
-	// number of partitions does not matter here, because large sessions visit all of them after each pause, and so grow costly just as fast.
+	// In small sessions, each batch gets a fetch of its own. Above quietRateMost batches a second, few large sessions that pause cost less.
 	quietRateMost = 240
+	// unpausedRateMost replaces it up to pausedAbove partitions. The alternative there is a large session without pauses, which costs the source as much.
+	unpausedRateMost = 1200
 	// surveysAgree is how many surveys in a row must ask for the other size, because the change moves most partitions.
 	surveysAgree = 3
 
 	// Sessions pause from pausedAbove partitions on, by pauseEach for each further one.
-	pausedAbove = 1000
-	pauseEach   = 40 * time.Microsecond
+	pausedAbove = 2000
+	pauseEach   = 80 * time.Microsecond
 	pauseMost   = 200 * time.Millisecond
 	// The main session pauses for busyPauseLeast, and busyPauseEach for each of its own partitions, if that is shorter.
 	busyPauseLeast = 5 * time.Millisecond
@@ -50,6 +51,9 @@ func (s Sessions) Next(partitions int, quietRate float64, most int) Sessions {
 	next.Partitions = partitions
 	want := min((partitions+SmallSession-1)/SmallSession, most)
 	load := quietRate / quietRateMost
+	if partitions <= pausedAbove {
+		load = quietRate / unpausedRateMost
+	}
 	next.against++
 	if s.Crowded && load > 0.7 || !s.Crowded && load <= 1 {
 		next.against = 0
