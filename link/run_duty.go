@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/state/stored"
+	"github.com/hawserio/hawser/meta"
 )
 
 const (
 	// tick is how often a link looks for changes that send no event, such as faults that have lasted too long.
 	tick = time.Second
-	// restMax is the longest delay for changes that are not urgent.
+	// restMax is the longest delay for changes that are not urgent, unless there are many mirror topics.
 	restMax = 100 * time.Millisecond
 )
 
@@ -23,7 +25,7 @@ type looks struct {
 
 func newLooks() looks { return looks{wakes: make(chan struct{}, 1), urgent: make(chan struct{}, 1)} }
 
-func (l looks) run(ctx context.Context, look func(context.Context)) {
+func (l looks) run(ctx context.Context, image func() *meta.Image, look func(context.Context)) {
 	t := time.NewTicker(tick)
 	defer t.Stop()
 	for ctx.Err() == nil {
@@ -35,7 +37,7 @@ func (l looks) run(ctx context.Context, look func(context.Context)) {
 		case <-ctx.Done():
 		case <-l.urgent:
 			continue
-		case <-time.After(min(4*time.Since(begun), restMax)):
+		case <-time.After(max(min(4*time.Since(begun), restMax), stored.RestAfterLook(image()))):
 		}
 		select {
 		case <-ctx.Done():

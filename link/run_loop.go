@@ -195,7 +195,7 @@ func (r *runner) coordinate() {
 	if !r.isAlone() {
 		list = append(list, func(ctx context.Context) {
 			r.deletions = recopy.NewDeletions(r.ls.broker, r.procedures(), r.name) // another broker may have coordinated the link meanwhile
-			r.duty.looks.run(ctx, r.lookAfterLink)
+			r.duty.looks.run(ctx, r.ls.env.Metadata.Image, r.lookAfterLink)
 		})
 	}
 	var always []func(context.Context)
@@ -242,7 +242,7 @@ func (r *runner) HealthChanged() {
 	r.tasks.Poke()
 }
 
-func (r *runner) loop(ctx context.Context) { r.here.run(ctx, r.reconcile) }
+func (r *runner) loop(ctx context.Context) { r.here.run(ctx, r.ls.env.Metadata.Image, r.reconcile) }
 
 // reconcile makes what runs match what is stored, once.
 func (r *runner) reconcile(ctx context.Context) {

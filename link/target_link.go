@@ -91,8 +91,17 @@ func (l pushingLink) Settings() settings.Settings {
 	}
 	its, img := r.remote.Settings(), ls.env.Metadata.Image()
 	// A topic that has failed over opens although its link is paused, as it would on this cluster.
-	its.Paused = its.Paused && !slices.ContainsFunc(stored.Mirrors(img, move.ID), func(m stored.Mirror) bool { return stored.Underway(img, m.Rec) })
+	its.Paused = its.Paused && !hasTopicUnderway(img, move.ID)
 	return set.AsTargetOf(move, its)
+}
+
+func hasTopicUnderway(img *meta.Image, link kafka.TopicID) bool {
+	for _, rec := range img.Mirrors {
+		if rec.Link == link && stored.Underway(img, rec) {
+			return true
+		}
+	}
+	return false
 }
 
 // LaggingOver implements push.Link.

@@ -57,10 +57,10 @@ func lackedPermissions(here Here, there There) (list []string) {
 
 // unlockable lists the mirrored topics that no ACL can close to other writers.
 func unlockable(here Here, there There) (topics []string, why string) {
-	open := slices.DeleteFunc(slices.Clone(there.ACLs), func(a aclplan.ACL) bool { return a.Principal != "User:*" })
+	open := aclplan.IndexACLs(slices.DeleteFunc(slices.Clone(there.ACLs), func(a aclplan.ACL) bool { return a.Principal != "User:*" }))
 	for _, name := range there.Topics {
 		if m, is := here.Mirrors[name]; is && !m.OtherLink {
-			if _, whyNot := aclplan.Lock(open, name, "User:hawser"); whyNot != "" {
+			if _, whyNot := aclplan.Lock(open.Of(name), name, "User:hawser"); whyNot != "" {
 				topics, why = append(topics, name), whyNot
 			}
 		}
@@ -139,7 +139,7 @@ func (f *findings) failback(here Here, there There) {
 		trip := there.Writes.RoundTrip
 		f.add(Warning, "FAILBACK_TOO_SLOW", topic, "run hawser agent --link "+shellword.Quote(here.Link)+" --allow-writes beside the source: see "+
 			"docs/distance.md", "A partition gets %.1f commits per second. At a round trip of %v, a failback copies at most %.1f. It would take longer "+
-			"than the outage, or never catch up.", commits, trip.Round(100*time.Microsecond), 0.5/trip.Seconds())
+			"than the outage, or never catch up.", commits, trip.Round(100*time.Microsecond), pushplan.CommitsMost(trip))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/meta"
 )
 
 // unusedMax is how long a connection stays open after it was last asked for. It is longer than any step of a push.
@@ -57,6 +58,11 @@ func (c *Connections) Connect(login Login) (source.Target, error) {
 			return one.Target, nil
 		}
 	}
+	return c.dial(link, configs)
+}
+
+// dial needs mu. It is a function of its own, because each round of a partition calls Connect on a new stack, which the settings would outgrow.
+func (c *Connections) dial(link *meta.Link, configs map[string]string) (source.Target, error) {
 	if c.done {
 		return nil, kafka.Errorf(kafka.NetworkException, "the link is closing")
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/kafka"
-	"github.com/hawserio/hawser/link/local/leaders"
 	"github.com/hawserio/hawser/link/pushing/carry"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
@@ -430,67 +429,6 @@ func (r *shaper) addCarried(ctx context.Context, target source.Target, j *job, t
 				changes[j.Target.Name] = with(changes[j.Target.Name], name, &value)
 			}
 		}
-	}
-	return nil
-}
-
-// shape creates the target's topic or adds partitions. It reports whether neither was needed.
-func (r *shaper) shape(ctx context.Context, target source.Target, j *job, t pushplan.Target) (done bool, _ error) {
-	partitions := max(j.topic.Partitions, j.Target.Partitions)
-	switch {
-	case checkVisible(j, t) != nil:
-		return false, checkVisible(j, t)
-	case !t.Exists && j.Target.Created && j.Target.ID.IsZero():
-		return false, leaders.Change(ctx, r.broker, func() error {
-			return target.CreateTopic(ctx, j.Target.Name, partitions, j.Target.Replicas, j.Target.Configs)
-		})
-	case !t.Exists:
-		return false, kafka.Errorf(kafka.UnknownTopicOrPartition, "topic '%s' does not exist on the other cluster", j.Target.Name)
-	case !j.Target.ID.IsZero() && t.ID != j.Target.ID:
-		return false, errcode.Differs("topic '%s' was deleted and created again on the other cluster", j.Target.Name)
-	case r.createsAgain(j):
-		if isUsable, err := r.replaceStray(ctx, target, j, t); !isUsable {
-			return false, err
-		}
-	case j.Target.ID.IsZero() && j.Target.Created:
-		if err := r.checkNew(ctx, target, j, t); err != nil {
-			return false, err
-		}
-	}
-	if t.Partitions < partitions {
-		return false, leaders.Change(ctx, r.broker, func() error { return target.Widen(ctx, j.Target.Name, partitions) })
-	}
-	return true, nil
-}
-
-// checkVisible returns an error if the target hides a topic or its configs, which must not be taken for a deletion.
-func checkVisible(j *job, t pushplan.Target) error {
-	if t.Configs != nil || !slices.Contains(t.Denied, string(source.DescribeConfigs)) {
-		return t.Unread
-	}
-	return kafka.Errorf(kafka.TopicAuthorizationFailed, "the principal may not describe topic '%s' and its configs on the other cluster. Grant that, "+
-		"or use other credentials", j.Target.Name)
-}
-
-// checkNew returns an error if a client has created the topic, and not the push. Its records would be deleted as fillers.
-func (r *shaper) checkNew(ctx context.Context, target source.Target, j *job, t pushplan.Target) error {
-	foreign := j.Target.Replicas > 0 && t.Replicas != j.Target.Replicas
-	for name, value := range j.Target.Configs {
-		foreign = foreign || !configplan.SameValue(t.Set[name], value)
-	}
-	if stored.OfMove(j.Push) && j.hasOwnDefinition(t) {
-		return errcode.Invalid(ownerHasChanged)
-	}
-	if !foreign {
-		now, err := r.allBounds(ctx, target, j.Target.Name, t.ID, 0, int(t.Partitions))
-		if err != nil {
-			return err
-		}
-		foreign = slices.ContainsFunc(now, func(b pushplan.Bounds) bool { return b.End > 0 })
-	}
-	if foreign {
-		return errcode.Differs("someone else has created topic '%s' on the other cluster meanwhile. Stop its clients, or turn off "+
-			"auto.create.topics.enable there", j.Target.Name)
 	}
 	return nil
 }

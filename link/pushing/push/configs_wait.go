@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -17,12 +18,21 @@ const shownMax = 15 * time.Second
 
 // outwait returns the jobs that can go on although the brokers do not show all changes. The others name what they wait for.
 func (r *shaper) outwait(ctx context.Context, target source.Target, jobs []*job) []*job {
-	return r.filter(ctx, jobs, func(j *job) (bool, error) {
-		if j.live.awaitedSince.IsZero() {
-			j.live.awaitedSince = r.broker.Now()
+	overdue := topicChanges{}
+	jobs = where(jobs, func(j *job) bool {
+		j.live.awaitedSince = cmp.Or(j.live.awaitedSince, r.broker.Now())
+		return r.broker.Now().Sub(j.live.awaitedSince) >= shownMax
+	})
+	for _, j := range jobs {
+		if len(j.live.awaited) > 0 {
+			overdue[j.Target.Name] = j.live.awaited
 		}
-		if r.broker.Now().Sub(j.live.awaitedSince) < shownMax {
-			return false, nil
+	}
+	// While a large link begins, only the changes of its newest topics are missing. After an error, each topic gets its own.
+	areAllShown, err := target.Settled(ctx, overdue, nil)
+	return r.filter(ctx, jobs, func(j *job) (bool, error) {
+		if areAllShown && err == nil {
+			j.live.awaited = nil
 		}
 		for _, name := range slices.Sorted(maps.Keys(j.live.awaited)) {
 			if err := r.checkShown(ctx, target, j, name); err != nil {

@@ -2,6 +2,7 @@ package push
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -20,7 +21,7 @@ import (
 // The standby of a pair gets only what is final. Package standing makes the cuts that say what that is, and this file passes them on: the records
 // of the last cut to the writers (rule B1), and its group offsets to the next point (rule B2).
 
-// noteCut starts a step after each cut. If the last step is still waiting for a slow broker, an extra round passes the cut on, so that the
+// noteCut starts a step after each regular cut. If the last step is still waiting for a slow broker, an extra round passes the cut on, so that the
 // transactions on the other brokers do not wait too.
 func (r *Runner) noteCut() {
 	r.hasNewCut.Store(true)
@@ -29,28 +30,46 @@ func (r *Runner) noteCut() {
 }
 
 // finals returns the offsets below which the writers may send transactions.
-func (r *tracker) finals(jobs []*job) map[kafka.TopicID][]writer.Final {
+func (r *tracker) finals(jobs []*job) writer.Finals {
 	r.hasNewCut.Store(false)
 	last, _ := r.cuts.Last()
 	if last == nil {
 		return nil
 	}
-	finals := map[kafka.TopicID][]writer.Final{}
+	finals := writer.Finals{}
 	for _, j := range jobs {
-		t := last.Topics[j.Topic]
-		if t == nil {
-			continue
-		}
-		for p, below := range t.Stable {
-			finals[j.Topic] = append(finals[j.Topic], writer.Final{Below: below, Truncations: last.Now.Live[j.Topic][int32(p)].Truncations})
+		if last.Topics[j.Topic] != nil {
+			finals[j.Topic] = finalsOf(last, j.Topic)
 		}
 	}
 	return finals
 }
 
+func finalsOf(cut *standing.Cut, topic kafka.TopicID) (list []writer.Final) {
+	for p, below := range cut.Topics[topic].Stable {
+		list = append(list, writer.Final{Below: below, Truncations: cut.Now.Live[topic][int32(p)].Truncations})
+	}
+	return list
+}
+
+// passCut gives a quick cut to the writers of the topics with transactions, without a step.
+func (r *Runner) passCut(ctx context.Context, cut *standing.Cut) {
+	finals := writer.Finals{}
+	var ranges []leaders.Range
+	for id, t := range cut.Topics {
+		if t.HasTransactions {
+			finals[id] = finalsOf(cut, id)
+			ranges = append(ranges, leaders.Range{Topic: id, End: int32(len(t.Stable))})
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, shortRound)
+	defer cancel()
+	_, _ = writer.CutQuery.Ask(ctx, r.leader, ranges, finals) // after an error, the next round has the cut too
+}
+
 // pointOfCut returns the last cut as a point, or nil if its groups may have passed output that it lacks.
 func (r *standby) pointOfCut(jobs []*job) *point {
-	last, _ := r.cuts.Last()
+	last := r.cuts.LastWithGroups()
 	// A topic that has never caught up can lack the output of commits that are older than the link, as after a reversal.
 	lacksOutput := func(j *job) bool { return last.Topics[j.Topic] == nil || last.Now.CaughtUpMs(j.Topic) == window.Never }
 	hasAllPartitions := last != nil && len(last.LeftOut) == 0 && len(last.Unusable) == 0

@@ -191,7 +191,7 @@ func (r *filler) configureStep(ctx context.Context, target source.Target, jobs [
 	if err != nil {
 		return nil, err
 	}
-	jobs = r.filter(ctx, jobs, func(j *job) (bool, error) { return r.shaper.shape(ctx, target, j, found[j.Target.Name]) })
+	jobs = r.shaper.shapeAll(ctx, target, jobs, found)
 	changes, err := r.shaper.storeCopyConfigs(ctx, target, jobs, found)
 	if err != nil {
 		return nil, err

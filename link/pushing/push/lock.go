@@ -28,7 +28,8 @@ type locker struct {
 	namedOver source.Target
 	askAt     time.Time
 	// former has the names that the link has had while this runner worked.
-	former []string
+	former   []string
+	lockedAt time.Time // when the stage LOCKING last had work
 }
 
 // followLogin gives the pushes of a move or a pair the link's present user, who changes with 'hawser link update'. Their locks then let that user
@@ -55,6 +56,7 @@ func (r *locker) followLogin(ctx context.Context, target source.Target, jobs []*
 
 // lock keeps other writers out.
 func (r *locker) lock(ctx context.Context, target source.Target, jobs []*job) ([]transition, error) {
+	r.lockedAt = r.broker.Now()
 	jobs, err := r.awaitMembers(ctx, target, jobs)
 	if err != nil {
 		return nil, err
@@ -118,13 +120,13 @@ func (r *locker) grant(ctx context.Context, target source.Target, jobs []*job) (
 // keepLocks repeats that regularly in later stages. A tool that manages the ACLs may have removed the lock, a new writer may have been allowed, and
 // new credentials may have a principal that the lock keeps out.
 func (r *locker) keepLocks(ctx context.Context, jobs []*job) {
-	now := r.broker.Now()
+	now, period := r.broker.Now(), r.link.Settings().Configs.Period
 	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j *job) bool {
 		stage := j.stage()
 		if stage == pushplan.Locking || stage == pushplan.Canceling || stage.HoldsCommits() {
 			return true
 		}
-		return j.live.lockedFor == j.Principal && now.Sub(j.live.lockedAt) < r.link.Settings().Configs.Period
+		return j.live.lockedFor == j.Principal && now.Sub(j.live.lockedAt) < period
 	})
 	if slices.ContainsFunc(jobs, func(j *job) bool { return j.live.lockedAt.IsZero() }) { // its fillers may be gone, for which ALLOWs have waited
 		r.granter.dueAt = now

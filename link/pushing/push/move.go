@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/plant"
 	"github.com/hawserio/hawser/internal/shellword"
 	"github.com/hawserio/hawser/internal/wakeup"
@@ -76,6 +77,9 @@ func (r *Runner) RunMove(ctx context.Context) {
 		}
 		r.beginMove(ctx)
 		r.weighMove(ctx)
+		if rest := stored.RestAfterLook(r.broker.Metadata.Image()); rest > 0 {
+			backoff.Sleep(ctx, rest)
+		}
 	}
 }
 

@@ -127,6 +127,9 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 	for some := range slices.Chunk(largest[:len(largest)-s.Unsampled], sampledAtOnce) {
 		err = cmp.Or(err, each(some, func(t *moveplan.MoveTopic, p int32, remote source.Partition) error {
 			t.Sample = writer.SampleHoles(remote, t.Parts[p])
+			if t.Sample.Runs > 0 && !t.Translated {
+				t.CommitRate = commitRate(ctx, from, remote, kafka.TopicPartition{Topic: t.Name, Partition: p}, t.Parts[p], asked.Now())
+			}
 			if t.Compacted && !t.Translated && t.Sample.Empty > 0 {
 				limits := pushplan.FillLimitsOf(originals[t.Name].Configs, asked.Now().UnixMilli(), true)
 				t.Sample.Fill, t.Sample.Unfilled = writer.SampleFill(remote, t.Parts[p], limits, func(ms int64) (kafka.Offset, error) {
@@ -138,6 +141,16 @@ func (s *MoveSurvey) readSource(ctx context.Context, from source.Client, asked M
 	}
 	s.readSizes(ctx, from, asked, whole)
 	return cmp.Or(err, ctx.Err())
+}
+
+// commitRate returns the commits per second of a partition in the last half minute, by the timestamps of its records.
+func commitRate(ctx context.Context, from source.Client, remote source.Partition, tp kafka.TopicPartition, at pushplan.Bounds, now time.Time) float64 {
+	const lately = 30 * time.Second
+	since, err := from.ListOffset(ctx, tp, now.Add(-lately).UnixMilli())
+	if err != nil || since < 0 { // the check of the link measures the rate again
+		return 0
+	}
+	return float64(writer.SampleCommits(remote, at, since)) / lately.Seconds()
 }
 
 // readSizes sets the bytes that the mirrors would copy. whole has how many offsets each topic has on the source.

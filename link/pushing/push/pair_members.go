@@ -51,7 +51,7 @@ func preparedSince(img *meta.Image, target kafka.TopicID) int64 {
 // could refuse, so nothing else would show them.
 func (r *Runner) watchMembers(ctx context.Context) {
 	img := r.broker.Metadata.Image()
-	last, _ := r.cuts.Last()
+	last := r.cuts.LastWithGroups()
 	if last == nil || !stored.IsPair(stored.MoveOver(img, r.id)) {
 		return
 	}

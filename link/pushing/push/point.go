@@ -54,7 +54,10 @@ func (r *standby) syncPoint(ctx context.Context, target source.Target) {
 		return
 	}
 	var err error
-	if s.next == nil && r.broker.Now().Sub(s.takenAt) >= r.timeBetweenPoints(jobs) {
+	between := r.timeBetweenPoints(jobs)
+	defer func() { r.cuts.NeedGroupsAt(s.takenAt.Add(between)) }()
+	awaitsCut := isPair && r.cuts.HasLeftOutGroups() // the point is due sooner than the cuts were told
+	if s.next == nil && r.broker.Now().Sub(s.takenAt) >= between && !awaitsCut {
 		s.takenAt = r.broker.Now()
 		if isPair {
 			s.next = r.pointOfCut(jobs)

@@ -284,6 +284,6 @@ func (v review) describeMarkers(a *assessment, out *Outcome) {
 	if wait := time.Duration(a.plan.Trips) * v.roundTrip; wait >= longCopy && !v.hasAgent {
 		out.warn(fmt.Sprintf("Offsets without a record cost the slowest partition about %d round trips of %v. So the "+
 			"copy takes at least %v, and catches up only with fewer than %.0f transactions per second in a partition.",
-			a.plan.Trips, v.roundTrip.Round(100*time.Microsecond), wait.Round(time.Second), 0.5/v.roundTrip.Seconds()), obstacle.RunAgent, obstacle.TranslateOffsets)
+			a.plan.Trips, v.roundTrip.Round(100*time.Microsecond), wait.Round(time.Second), pushplan.CommitsMost(v.roundTrip)), obstacle.RunAgent, obstacle.TranslateOffsets)
 	}
 }

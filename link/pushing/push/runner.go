@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/logins"
@@ -124,7 +125,7 @@ func NewRunner(leader *writer.Leader, link Link, name string) *Runner {
 	t.late = time.NewTimer(lateAfter)
 	r := &Runner{tracker: t, wakes: make(chan struct{}, 1), moveWakes: make(chan struct{}, 1), refusals: map[kafka.TopicID]refusal{}}
 	r.returnWakes = make(chan struct{}, 1)
-	t.cuts = &standing.Cutter{Broker: leader.Broker, Target: leader.Link, Rewinder: link.RewinderOf, Wake: r.noteCut}
+	t.cuts = &standing.Cutter{Broker: leader.Broker, Target: leader.Link, Rewinder: link.RewinderOf, Wake: r.noteCut, Pass: r.passCut}
 	r.assessor = &assessor{tracker: t, surveys: map[surveyKey]*survey{}}
 	r.prober = &prober{tracker: t}
 	r.stager = &stager{tracker: t}
@@ -181,12 +182,21 @@ func (r *Runner) Run(ctx context.Context) {
 		r.mu.Lock()
 		r.endedStepBegan = began
 		r.mu.Unlock()
+		r.gatherNewPushes(ctx, began)
 		select {
 		case <-ctx.Done():
 		case <-r.wakes:
 		case <-rest.C:
 		}
 		rest.Stop()
+	}
+}
+
+// gatherNewPushes rests after a step that has worked on new locks. A large link begins its pushes in many transactions, each of which wakes the
+// runner, and each step for new locks reads all ACLs and writes the whole undo.
+func (r *Runner) gatherNewPushes(ctx context.Context, stepBegan time.Time) {
+	if rest := stored.RestAfterLook(r.broker.Metadata.Image()); rest > 0 && !r.locker.lockedAt.Before(stepBegan) {
+		backoff.Sleep(ctx, 2*rest)
 	}
 }
 

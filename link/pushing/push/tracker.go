@@ -196,10 +196,7 @@ func (r *tracker) topicOf(img *meta.Image, rec *meta.Push) *meta.Topic {
 // jobs lists the pushes in a stage that need not wait.
 func (r *tracker) jobs(stage pushplan.Stage) (list []*job) {
 	img, now := r.broker.Metadata.Image(), r.broker.Now()
-	for _, rec := range stored.PushesOver(img, r.id) {
-		if stored.StageOf(rec) != stage {
-			continue
-		}
+	for _, rec := range stored.PushesIn(img, r.id, stage) {
 		if j := r.jobOf(img, rec); !now.Before(j.live.notBefore) && (j.topic != nil || stage == pushplan.Canceling) {
 			list = append(list, j)
 		}

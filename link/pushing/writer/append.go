@@ -209,8 +209,14 @@ func (r *round) mark(n int64, idRange int) error {
 	at := r.Pushed.Target
 	markers := pushplan.Markers(at, r.sequence, n, r.attempt, idRange)
 	want := at + kafka.Offset(len(markers))
+	// A single marker has an error code of its own. That suffices once the round has seen that markers land, and that no late one is on its way.
+	isSingle := len(markers) == 1 && idRange == 0
+	isProven := isSingle && r.sent.markerRuns > 0 && !r.markersInDoubt
 	r.markersInDoubt, r.Marked = true, true
 	r.sent.markerRuns++
+	if isProven {
+		return r.markOne(markers[0])
+	}
 	high, refusal, err := r.remote.Mark(markers)
 	if err != nil {
 		return err
@@ -236,5 +242,19 @@ func (r *round) mark(n int64, idRange int) error {
 		return errMoving
 	}
 	r.Pushed = Position{want, want}
+	return nil
+}
+
+// markOne leaves a refusal to the next round, which asks for the end.
+func (r *round) markOne(marker pushplan.Marker) error {
+	refusal, err := r.remote.MarkOne(marker)
+	if err != nil {
+		return err
+	}
+	if refusal != kafka.None {
+		return errMoving
+	}
+	r.markersInDoubt = false
+	r.Pushed = Position{r.Pushed.Target + 1, r.Pushed.Target + 1}
 	return nil
 }

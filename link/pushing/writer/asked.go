@@ -3,6 +3,7 @@ package writer
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -28,7 +29,7 @@ type RoundAsked struct {
 	// Passed has the log starts of standbys, by topic and partition.
 	Passed map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
 	// Final has the last cut for the standby of a pair, by topic and partition.
-	Final map[kafka.TopicID][]Final `json:",omitempty"`
+	Final Finals `json:",omitempty"`
 	// Unfinished has the offsets from which share groups still need records, by topic and partition.
 	Unfinished map[kafka.TopicID]map[int32]kafka.Offset `json:",omitempty"`
 	// CatchUp has the topics for round.catchesUp.
@@ -52,6 +53,9 @@ var RoundQuery = leaders.Query[*Leader, RoundAsked, Progress]{Name: "push.round"
 		for broker := range c.due {
 			brokers.Go(func() { c.serve(ctx, broker) })
 		}
+		for broker := range c.unread {
+			brokers.Go(func() { c.readBack(ctx, broker) })
+		}
 		brokers.Wait()
 		allowed.returned.Store(true)
 		return c.collect(), nil
@@ -63,21 +67,23 @@ type call struct {
 	asked  RoundAsked
 	until  time.Time
 	values []Progress
-	due    map[int32][]*duePart // by broker of the target
+	// By broker of the target: the partitions that need a round, and those that need only a read-back.
+	due, unread map[int32][]*duePart
 }
 
 // duePart is a partition that needs a round, or is in one.
 type duePart struct {
 	leaders.Led
-	index  int // in call.values
-	report *report
-	load   load
-	result atomic.Pointer[Progress] // nil unless this call has given it a round, and that has ended
+	index    int // in call.values
+	report   *report
+	load     load
+	readBack *round                   // nil unless that is all it needs
+	result   atomic.Pointer[Progress] // nil unless this call has given it a round, and that has ended
 }
 
 // findWork notes the progress of the partitions that have nothing to do, and groups the others.
 func (c *call) findWork(led []leaders.Led) {
-	c.due = map[int32][]*duePart{}
+	c.due, c.unread = map[int32][]*duePart{}, map[int32][]*duePart{}
 	for i, part := range led {
 		r, problem := c.leader.roundOf(part, c.asked)
 		if r.writer == nil {
@@ -85,18 +91,46 @@ func (c *call) findWork(led []leaders.Led) {
 			continue
 		}
 		due := &duePart{Led: part, index: i, report: &r.report, load: r.report.running().load}
+		broker := r.report.broker()
+		var p Progress
+		var needless bool
 		if r.mu.TryLock() {
-			if p, needless := r.endIfNeedless(recheckLead(i)); needless {
-				c.values[i] = p
-				c.noteSeen(&r.report, p)
+			p, needless = r.endIfNeedless(recheckLead(i))
+			if !needless {
+				due.load = r.load()
+				r.mu.Unlock() // its broker may have no trip for it yet
+				c.due[broker] = append(c.due[broker], due)
 				continue
 			}
-			due.load = r.load()
-			r.mu.Unlock() // its broker may have no trip for it yet
 		}
-		broker := r.report.broker()
-		c.due[broker] = append(c.due[broker], due)
+		due.readBack = r.readBackOf() // also without the lock, because a busy partition may never be free
+		switch {
+		case due.readBack != nil:
+			c.unread[broker] = append(c.unread[broker], due)
+		case needless:
+			c.values[i] = p
+			c.noteSeen(&r.report, p)
+		default:
+			c.due[broker] = append(c.due[broker], due)
+		}
 	}
+}
+
+// readBack compares what appends have pushed to a broker. If earlier read-backs still have all its trips, the partitions get ordinary rounds next.
+func (c *call) readBack(ctx context.Context, broker int32) {
+	var rounds []*round
+	for _, part := range c.unread[broker] {
+		rounds = append(rounds, part.readBack)
+	}
+	t := c.leader.trips.open(ctx, tripKind{broker: broker, readsBack: true}, tripsAtOnce)
+	if t == nil {
+		for _, r := range rounds {
+			r.reportTo.endReadBack(&readBackResult{}, false)
+		}
+		return
+	}
+	go c.leader.readBack(t, rounds, len(c.unread)-1)
+	c.awaitTrip(ctx, t)
 }
 
 // serve gives each partition of a broker one round. Some may have to wait for the trip of an earlier call. The call stays open meanwhile, because
@@ -107,7 +141,7 @@ func (c *call) serve(ctx context.Context, broker int32) {
 	for waiting := c.due[broker]; ctx.Err() == nil; {
 		nextEnd := trips.askedEnds.next()
 		if free, held := splitByRound(waiting); len(free) > 0 {
-			if t := trips.open(ctx, tripKind{broker: broker}); t != nil {
+			if t := trips.open(ctx, tripKind{broker: broker}, tripsAtOnce); t != nil {
 				go c.travel(t, free)
 				begun = append(begun, t)
 				waiting = held
@@ -118,10 +152,14 @@ func (c *call) serve(ctx context.Context, broker int32) {
 		}
 	}
 	for _, t := range begun {
-		c.await(ctx, t.ended, c.until.Add(overrun))
-		if ctx.Err() != nil {
-			t.cancel()
-		}
+		c.awaitTrip(ctx, t)
+	}
+}
+
+func (c *call) awaitTrip(ctx context.Context, t *trip) {
+	c.await(ctx, t.ended, c.until.Add(overrun))
+	if ctx.Err() != nil {
+		t.cancel()
 	}
 }
 
@@ -172,7 +210,7 @@ func (c *call) travel(t *trip, parts []*duePart) {
 
 // collect returns the progress of all partitions.
 func (c *call) collect() []Progress {
-	for _, parts := range c.due {
+	for _, parts := range slices.AppendSeq(slices.Collect(maps.Values(c.due)), maps.Values(c.unread)) {
 		for _, part := range parts {
 			p := part.result.Load()
 			if p == nil {

@@ -27,6 +27,29 @@ type Final struct {
 	Truncations int64        `json:"t,omitempty"`
 }
 
+// Finals has a cut, by topic and partition.
+type Finals = map[kafka.TopicID][]Final
+
+// CutQuery passes on a cut between two rounds of the coordinator, and wakes the partitions that follow their appends and wait for one. It gives no
+// permit, and does not wait for the target.
+var CutQuery = leaders.Query[*Leader, Finals, leaders.None]{Name: "push.cut",
+	Here: func(_ context.Context, l *Leader, led []leaders.Led, finals Finals) ([]leaders.None, error) {
+		img, f := l.Broker.Metadata.Image(), l.follower.Load()
+		for _, part := range led {
+			rec := img.Pushes[meta.PushID(l.Link, part.ID.Topic)]
+			if f == nil || rec == nil || !Follows(rec) {
+				continue
+			}
+			if allowed := l.runOf(rec).permit.Load(); allowed != nil {
+				allowed.laterCut.Store(&finals)
+			}
+			if l.writerOf(rec, part.ID.Partition).report.followsAndIsHeld() {
+				f.wake(part.ID)
+			}
+		}
+		return make([]leaders.None, len(led)), nil
+	}}
+
 // hold is the batch at which a writer has stopped, because its transaction was not final.
 type hold struct {
 	at          kafka.Offset

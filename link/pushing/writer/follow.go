@@ -3,10 +3,13 @@ package writer
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
+	"github.com/hawserio/hawser/link/remote/source"
+	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
 	"github.com/hawserio/hawser/partition"
@@ -19,19 +22,25 @@ import (
 // followersEach is how many partitions share a connection before they get another. Each connection costs the target its own requests.
 const followersEach = 128
 
+// followsAloneFor is source.Waves.AloneFor for partitions with a few new batches.
+const followsAloneFor = 2 * time.Millisecond
+
 // follower has the partitions that wait for an append.
 type follower struct {
 	alarm *partition.Alarm
 	// queued has the partitions that wait for a trip, by broker of the target. Only Follow uses it.
 	queued map[int32]map[kafka.PartitionID]bool
 
-	mu  sync.Mutex                 // guards due
-	due map[kafka.PartitionID]bool // they have changed before their alarm was set
+	mu sync.Mutex // guards the fields below
+	// quickest is about the time of the quickest recent trip to each broker, which tells its distance from a busy machine.
+	quickest map[int32]time.Duration
+	due      map[kafka.PartitionID]bool // they have changed before their alarm was set
 }
 
 // Follow pushes new records between the rounds of the coordinator. When ctx ends, it ends all rounds and surveys of the leader.
 func (l *Leader) Follow(ctx context.Context) {
-	f := &follower{alarm: partition.NewAlarm(), queued: map[int32]map[kafka.PartitionID]bool{}, due: map[kafka.PartitionID]bool{}}
+	f := &follower{alarm: partition.NewAlarm(), queued: map[int32]map[kafka.PartitionID]bool{}, due: map[kafka.PartitionID]bool{},
+		quickest: map[int32]time.Duration{}}
 	l.follower.Store(f)
 	defer l.follower.Store(nil)
 	var watch sync.WaitGroup
@@ -71,24 +80,41 @@ func (l *Leader) startTrips(ctx context.Context, f *follower) {
 		if len(ids) == 0 {
 			continue
 		}
-		t := l.trips.open(ctx, tripKind{broker: broker, byAppend: true})
+		most := f.tripsFor(broker)
+		t := l.trips.open(ctx, tripKind{broker: broker, byAppend: true}, most)
 		if t == nil {
 			continue
 		}
 		f.queued[broker] = nil // the broker keeps its share of the memory
 		go func() {
-			l.follow(t, ids, otherBrokers)
+			began := l.Broker.Now()
+			if l.follow(t, ids, source.Waves{OtherBrokers: otherBrokers, Beside: (most - 1) / tripsAtOnce}) {
+				f.noteTrip(broker, l.Broker.Now().Sub(began))
+			}
 			l.trips.close(t)
 			wakeup.Send(f.alarm.C)
 		}()
 	}
 }
 
-// follow runs the rounds of partitions that have changed.
-func (l *Leader) follow(t *trip, changed map[kafka.PartitionID]bool, otherBrokers int) {
+func (f *follower) tripsFor(broker int32) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return min(max(int(f.quickest[broker]/tripEvery), tripsAtOnce), tripsMost)
+}
+
+// noteTrip lowers the estimate at once, and raises it slowly.
+func (f *follower) noteTrip(broker int32, took time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.quickest[broker] = min(took, f.quickest[broker]+tripEvery/8)
+}
+
+// follow runs the rounds of partitions that have changed, and reports whether there were any. sharing says who else uses the memory.
+func (l *Leader) follow(t *trip, changed map[kafka.PartitionID]bool, sharing source.Waves) bool {
 	img := l.Broker.Metadata.Image()
 	if link := img.Links[l.Link]; link == nil || link.PausedMs != 0 {
-		return
+		return false
 	}
 	now := l.Broker.Now()
 	until := now.Add(RoundTime)
@@ -103,14 +129,19 @@ func (l *Leader) follow(t *trip, changed map[kafka.PartitionID]bool, otherBroker
 			continue
 		}
 		r, _ := l.roundOf(leaders.Led{ID: id, MirrorPartition: part}, allowed.asked)
+		if later := allowed.laterCut.Load(); later != nil && (*later)[id.Topic] != nil {
+			r.final = finalOf((*later)[id.Topic], id.Partition)
+		}
 		if r.begin(t, until, 0) {
 			rounds = append(rounds, &r)
 		}
 	}
 	waves := l.roundWaves(t.ctx, until, 0)
 	waves.SeatsEach = followersEach
-	waves.OtherBrokers = otherBrokers
+	waves.AloneFor = followsAloneFor
+	waves.OtherBrokers, waves.Beside = sharing.OtherBrokers, sharing.Beside
 	l.workInWaves(t.ctx, rounds, waves)
+	return len(rounds) > 0
 }
 
 func (f *follower) changed() map[kafka.PartitionID]bool {
@@ -129,23 +160,48 @@ func (f *follower) await(p *partition.Partition, at partition.Offsets, from kafk
 	if from >= at.LastStable && p.SetAlarm(f.alarm, at) {
 		return
 	}
+	f.wake(p.ID())
+}
+
+func (f *follower) wake(id kafka.PartitionID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.due[p.ID()] = true
+	f.due[id] = true
 	wakeup.Send(f.alarm.C)
 }
 
-// resumeQuickly replaces the six requests of resume with one or two. It reports whether the target's end and sequence number are still those that this
+// resumeQuickly replaces the six requests of resume with two at most. It reports whether the target's end and sequence number are still those that this
 // writer has left. Nobody else has written then, and nothing was lost.
 func (r *round) resumeQuickly() (bool, error) {
 	if !r.byAppend || !r.Known || r.leader.Broker.Now().Sub(r.contacted) >= recheckEvery {
 		return false, nil
 	}
-	found, err := r.askProducer(r.remote.Tip)
-	if err != nil || !found.Known || found.Sequence != r.expected || found.End != r.Pushed.Target {
-		return false, err
+	end := r.Pushed.Target
+	if !r.hasJustLanded() {
+		found, err := r.askProducer(r.remote.Tip)
+		if err != nil || !found.Known || found.Sequence != r.expected || found.End != end {
+			return false, err
+		}
 	}
-	r.bounds = pushplan.Bounds{Start: max(r.TargetStart, r.start), Stable: found.End, High: found.End, End: found.End}
-	r.sequence, r.knownProducer = found.Sequence, true
+	r.bounds = pushplan.Bounds{Start: max(r.TargetStart, r.start), Stable: end, High: end, End: end}
+	r.sequence, r.knownProducer = r.expected, true
 	return true, r.checkTruncations()
+}
+
+// landing says when a round began to write the batches that end the target's log, and to which broker.
+type landing struct {
+	at     time.Time
+	broker int32
+}
+
+// landedCounts is for how long the response to a batch stands for the target's end.
+const landedCounts = time.Second
+
+// hasJustLanded reports whether the round may write without asking first. A log loses records only if its broker restarts, which ends all its
+// connections, or if it gets another leader. And the lock keeps other writers out. If one gets past the lock, the batches of one round can land
+// behind its record, and their responses then end the push.
+func (r *round) hasJustLanded() bool {
+	isRecent := r.leader.Broker.Now().Sub(r.landed.at) < landedCounts
+	isSameProcess := r.remote.Contact().Broker == r.landed.broker && r.remote.Opened().Before(r.landed.at)
+	return isRecent && isSameProcess && footprint.Locks(r.rec) && r.knowsSequence()
 }

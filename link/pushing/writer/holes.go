@@ -58,6 +58,11 @@ func SampleHoles(remote source.Partition, at pushplan.Bounds) moveplan.HoleSampl
 	return sample(theirs(remote, at.Start, at.Start, at.Stable))
 }
 
+// SampleCommits estimates how many commits such a partition has got since an offset.
+func SampleCommits(remote source.Partition, at pushplan.Bounds, since kafka.Offset) int64 {
+	return sample(theirs(remote, at.Start, max(since, at.Start), at.Stable)).Runs
+}
+
 var errReadEnough = errors.New("the sample has ended")
 
 // SampleFill plans the fillers of such a partition as a survey would, and also returns the holes that they leave. If it cannot read enough for that,

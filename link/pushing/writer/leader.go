@@ -76,7 +76,8 @@ func (l *Leader) Site() (*local.Broker, kafka.TopicID) { return l.Broker, l.Link
 // Methods lists the calls of this package.
 func Methods() []leaders.Method[*Leader] {
 	return []leaders.Method[*Leader]{LiveWinsQuery, RepairQuery, BacklogQuery, LargestQuery, TimestampQuery, AbortedQuery,
-		RoundQuery, ProgressQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery, RestsQuery}
+		RoundQuery, ProgressQuery, SurveyQuery, MatchQuery, translateQuery, FetchQuery, StageQuery, ReturnedQuery, RoleQuery, ReachQuery, RestsQuery,
+		CutQuery}
 }
 
 // Step names the stored state of a push that a call was made for.
@@ -233,6 +234,7 @@ func (r *round) begin(t *trip, until time.Time, lead time.Duration) bool {
 
 // endIfNeedless ends a round whose writer is locked, if it has nothing to do or must not run.
 func (r *round) endIfNeedless(lead time.Duration) (_ Progress, needless bool) {
+	r.adoptReadBack()
 	r.catchUp(stored.PartOf(r.rec, r.partition))
 	r.Sealed = r.Sealed && stored.StageOf(r.rec) == pushplan.Draining
 	// The coordinator must see each problem before the next try. It may have to correct a config.

@@ -25,7 +25,8 @@ const permitTime = 10 * time.Second
 type permit struct {
 	asked    RoundAsked
 	until    time.Time
-	returned atomic.Bool // the call has ended
+	returned atomic.Bool            // the call has ended
+	laterCut atomic.Pointer[Finals] // from CutQuery; nil for none
 }
 
 // These errors end a round, but are no problem of its partition.

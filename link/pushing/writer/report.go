@@ -54,6 +54,10 @@ type report struct {
 	underway *underway // nil between rounds
 	contact  Contact
 	throttle source.Throttle
+
+	isReadingBack  bool
+	isReadBackSlow bool            // so the rounds compare their own records
+	readBack       *readBackResult // nil when the writer has adopted it
 }
 
 // broker returns the leader on the target that the last round has found, or unlocated.
@@ -74,6 +78,12 @@ func (rp *report) running() underway {
 		return underway{}
 	}
 	return *rp.underway
+}
+
+func (rp *report) followsAndIsHeld() bool {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	return rp.last.Followed && rp.last.Held
 }
 
 func (rp *report) hasUnseenProblem() bool {
@@ -134,6 +144,8 @@ func (rp *report) noteEnded(p Progress, reached bool, err error, now time.Time) 
 		rp.unseen = err != nil
 		rp.contact.Silent = isUnreached(err)
 		rp.contact.Located = rp.underway.lane != nil
+		wasQuick := now.Sub(rp.underway.since) < RoundTime && rp.contact.Quota == ""
+		rp.isReadBackSlow = !wasQuick || rp.isReadBackSlow && p.Compared != p.Pushed
 	}
 	p.Contact = rp.contact
 	rp.last = p
@@ -185,6 +197,7 @@ func (rp *report) progress(at partition.Offsets, now time.Time) Progress {
 	defer rp.mu.Unlock()
 	owed := rp.readLane(now)
 	p := rp.last
+	rp.readBack.applyTo(&p)
 	p.noteOffsets(at)
 	p.Contact = rp.contact
 	p.Sealed = false

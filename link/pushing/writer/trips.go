@@ -3,6 +3,7 @@ package writer
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/state/stored"
@@ -16,17 +17,20 @@ import (
 // partition is still free as soon as its own round has ended.
 
 const (
-	// tripsAtOnce is how many trips of each kind a broker gets at a time: those for appends, and those that the coordinator asks for. With three,
-	// one can ask while another writes, and a third compares. It also limits the connections and the memory.
+	// tripsAtOnce is how many trips of each kind a broker gets at a time: those for appends, those for read-backs, and those that the coordinator
+	// asks for. It limits the connections and the memory.
 	tripsAtOnce = 3
+	// A far broker gets more trips for appends, so that one can begin about every tripEvery. They share the memory of tripsAtOnce.
+	tripEvery, tripsMost = 4 * time.Millisecond, 12
 	// unlocated stands for the broker of partitions that have had no round yet.
 	unlocated = -1
 )
 
 // tripKind is what tripsAtOnce counts.
 type tripKind struct {
-	broker   int32
-	byAppend bool
+	broker    int32
+	byAppend  bool
+	readsBack bool
 }
 
 type trip struct {
@@ -47,8 +51,8 @@ type trips struct {
 	closed bool
 }
 
-// open returns a trip, which the caller must close. It returns nil if the broker has enough of them. The trip outlives ctx.
-func (ts *trips) open(ctx context.Context, kind tripKind) *trip {
+// open returns a trip, which the caller must close. It returns nil if the broker has most of them already. The trip outlives ctx.
+func (ts *trips) open(ctx context.Context, kind tripKind, most int) *trip {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	alike := 0
@@ -57,7 +61,7 @@ func (ts *trips) open(ctx context.Context, kind tripKind) *trip {
 			alike++
 		}
 	}
-	if alike >= tripsAtOnce || ts.closed {
+	if alike >= most || ts.closed {
 		return nil
 	}
 	t := &trip{tripKind: kind, ended: make(chan struct{}), pushes: map[*meta.Push]int{}}

@@ -32,6 +32,8 @@ import (
 //  2. write appends the records that the target lacks.
 //  3. compareTo reads those records back, and compares them with this cluster's.
 //
+// A partition that follows its appends shortens steps 1 and 3 (follow.go and read_back.go).
+//
 // Suppose that the response for offsets 100 to 109 gets lost. The round ends with an error, and sends nothing again. The next round finds that the
 // target ends at offset 110. It compares the ten records first, and only then writes more.
 
@@ -120,6 +122,7 @@ type writer struct {
 	start     kafka.Offset // the log start that the target was last given
 	served    time.Time    // when the partition last had its turn
 	contacted time.Time    // when the target last told all bounds of its log
+	landed    landing      // zero if a marker may end the log
 	expected  int32        // the sequence number after the last batch that was written
 	// producerKeptUntil is until when the target is sure to know the producer of that batch. It is zero if that is unknown.
 	producerKeptUntil time.Time
@@ -174,6 +177,7 @@ type round struct {
 	catchesUp bool
 	byAppend  bool // an append has begun it, and not the coordinator
 	trip      *trip
+	reportTo  *report                   // of the writer that a read-back has copied
 	result    *atomic.Pointer[Progress] // gets the progress at the end, unless it is nil
 	refused   error                     // why a wave was not sent
 	staging   *leaders.Led              // nil if this broker stages nothing for the partition
@@ -200,7 +204,8 @@ func (r *round) producer() kafka.ProducerID {
 func (r *round) idle(lead time.Duration) bool {
 	at := r.log.Offsets()
 	unsettled := !r.Known || r.Waits || r.Problem.Code != ""
-	behind := r.Pushed.Local < r.goal() || r.Compared != r.Pushed
+	mustCompare := r.Compared != r.Pushed && !r.comparesLater()
+	behind := r.Pushed.Local < r.goal() || mustCompare
 	truncated := r.log.Entry().Truncations != r.Truncations
 	mayFillLonger := r.mayRaiseFill() && r.FillSearchedTo != at.HighWatermark
 	hasWrites := behind || mayFillLonger
@@ -231,6 +236,7 @@ func (r *round) run() error {
 	if err := r.stageCompared(); err != nil {
 		return err
 	}
+	skipsComparison := r.byAppend && r.Known && r.comparesLater()
 	if !r.Known { // the target has records that this writer has not seen land
 		if err := r.checkUncomparable(); err != nil {
 			return err
@@ -252,10 +258,12 @@ func (r *round) run() error {
 		return nil // writing comes first
 	}
 	r.report.noteWritten(r.Progress)
-	if err := r.compareTo(r.Pushed.Target); err != nil || r.Compared.Target < r.Pushed.Target {
-		return err
+	if !skipsComparison {
+		if err := r.compareTo(r.Pushed.Target); err != nil || r.Compared.Target < r.Pushed.Target {
+			return err
+		}
+		r.Compared = r.Pushed
 	}
-	r.Compared = r.Pushed
 	r.keptUp = true
 	r.reached = true
 	if err := cmp.Or(r.findSpare(), r.findLaterFill()); err != nil {
@@ -387,6 +395,8 @@ func (r *round) compareTo(end kafka.Offset) error {
 // write appends what the target lacks below goal. After an error, nothing is sent again: the next round asks the target.
 func (r *round) write(goal kafka.Offset) error {
 	r.Known = false
+	began, earlier := r.leader.Broker.Now(), r.landed
+	r.landed = landing{}
 	err := r.followStart()
 	for more := true; err == nil && more && !r.Waits && r.Pushed.Local < goal; more = !r.enough() {
 		err = r.writePage()
@@ -404,6 +414,13 @@ func (r *round) write(goal kafka.Offset) error {
 	}
 	r.Known = true
 	r.expected = r.sequence
+	switch {
+	case r.sent.markerRuns > 0:
+	case r.sent.bytes > 0:
+		r.landed = landing{began, r.remote.Contact().Broker}
+	default:
+		r.landed = earlier
+	}
 	return nil
 }
 

@@ -41,7 +41,7 @@ func (l *plainLimit) counts(partition int32, at kafka.Offset, ms int64) bool {
 // limitPlain finds the commits that were made before all partitions had caught up.
 func (c *consistent) limitPlain(ctx context.Context, target window.Checkpoint) {
 	log, hasLog := c.hidden[stored.Offsets]
-	if !hasLog || plant.On("commit-passes-output") {
+	if !hasLog || c.rq.onlyRecords() || plant.On("commit-passes-output") {
 		return
 	}
 	// If hawser is the standby, running clients can follow a failover, and expect their last commits. They keep those unless a partition lags.
@@ -76,6 +76,7 @@ func (c *consistent) arrivedInTime(ctx context.Context, log stored.Mirror, targe
 func (c *consistent) readCommits(ctx context.Context, log stored.Mirror) error {
 	in := c.ask(log)
 	in.Topics, in.Fold, in.Plain = c.sources, true, c.plain
+	in.NoPlain = c.rq.onlyRecords()
 	commits, err := commitsQuery.Await(ctx, c.Broker, leaders.Of(log), in)
 	c.commits = commits[log.Topic.ID]
 	return err

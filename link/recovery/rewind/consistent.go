@@ -99,13 +99,18 @@ func (r *Rewinder) makeConsistent(ctx context.Context, p *Plan, mirrors []stored
 	for _, m := range mirrors {
 		t := p.Topics[m.Topic.ID]
 		for n := range t.Parts {
-			part := decided.Parts[kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(n)}]
+			tp := kafka.TopicPartition{Topic: m.Rec.SourceTopic, Partition: int32(n)}
+			part := decided.Parts[tp]
+			t.HasTransactions = t.HasTransactions || len(c.facts.Logs[tp].Runs) > 0
 			t.Parts[n].To, t.Parts[n].Commits, t.Stable[n] = part.To, part.Commits, min(t.Stable[n], part.Open)
 			t.WaitsFor = cmp.Or(t.WaitsFor, part.WaitsFor)
 			if part.DroppedMs != 0 {
 				p.DroppedMs = min(cmp.Or(p.DroppedMs, part.DroppedMs), part.DroppedMs)
 			}
 		}
+	}
+	if rq.onlyRecords() {
+		return nil
 	}
 	if err := c.dropLaterCommits(ctx, decided); err != nil {
 		return fmt.Errorf("read the recent commits: %w", err)

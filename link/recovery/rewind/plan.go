@@ -43,6 +43,8 @@ type Standby struct {
 	Preview, Unread bool
 	// Standing says that the plan will not be carried out. It then leaves out the topics that are unusable now, and does not list its doubts.
 	Standing bool
+	// OnlyRecords makes a standing plan leave out the groups, which are most of its work.
+	OnlyRecords bool
 	// MayLeaveOut reports whether a standing plan may go on without a partition that is far behind.
 	MayLeaveOut func(kafka.TopicPartition) bool
 	// Starved has the partitions that it must go on without, because they have no room until it does.
@@ -123,6 +125,8 @@ type Topic struct {
 	Gaps []int64 `json:"gaps,omitempty"`
 	// WaitsFor is a partition whose missing records make a consistent plan drop a transaction of this topic. It is empty if none is dropped.
 	WaitsFor kafka.TopicPartition `json:"-"`
+	// HasTransactions says that a consistent plan has read some in this topic.
+	HasTransactions bool `json:"-"`
 }
 
 // setsGroups reports whether the offsets of groups are replaced. Otherwise, they are only lowered, as in any failover.
@@ -186,6 +190,8 @@ func (r *Rewinder) Plan(ctx context.Context, mirrors []stored.Mirror, rq Request
 
 func (rq Request) isStanding() bool { return rq.Standby != nil && rq.Standby.Standing }
 
+func (rq Request) onlyRecords() bool { return rq.isStanding() && rq.Standby.OnlyRecords }
+
 func (r *Rewinder) plan(ctx context.Context, mirrors []stored.Mirror, rq Request) (*Plan, error) {
 	img := r.Broker.Metadata.Image()
 	link := img.Links[r.Link]
@@ -199,7 +205,11 @@ func (r *Rewinder) plan(ctx context.Context, mirrors []stored.Mirror, rq Request
 	if rq.Consistent {
 		read = stored.WithHidden(img, r.Link, mirrors)
 	}
-	now, err := r.Look(ctx, read)
+	look := r.Look
+	if rq.onlyRecords() {
+		look = r.LookAtLogs
+	}
+	now, err := look(ctx, read)
 	if err != nil {
 		return nil, err
 	}

@@ -41,6 +41,8 @@ type scanAsked struct {
 	Fold bool `json:",omitempty"`
 	// Plain leaves out the plain commits beyond it, unless it is nil.
 	Plain *plainLimit `json:",omitempty"`
+	// NoPlain leaves out all plain commits.
+	NoPlain bool `json:",omitempty"`
 	// AllTopics asks for the states with all their partitions.
 	AllTopics bool `json:",omitempty"`
 	// Overtaken has the offsets below which the states are cut.State.Overtaken, by partition.
@@ -147,7 +149,7 @@ var runsQuery = scanQuery("rewind.runs", func(ctx context.Context, p *partition.
 			found.Freed.Markers = append(found.Freed.Markers, cut.Marker(m))
 		}
 	}
-	if !slices.ContainsFunc(p.Producers(), partition.Producer.Transactional) {
+	if !p.KnowsTransactions() {
 		return found.Log, nil
 	}
 	err := p.ScanHeaders(s.From, s.To, func(b batch.Batch) error {
@@ -308,7 +310,7 @@ var commitsQuery = scanQuery("rewind.commits", func(ctx context.Context, p *part
 		}
 		next = b.NextOffset()
 		run, err := found.add(b, count)
-		if err != nil || b.IsControl() {
+		if err != nil || b.IsControl() || run < 0 && in.NoPlain {
 			return err
 		}
 		for r, err := range b.Records(plainMax) {

@@ -20,9 +20,9 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/hawserio/hawser/internal/backoff"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/recovery/rewind"
@@ -31,7 +31,7 @@ import (
 )
 
 const (
-	// every is the shortest time between the beginnings of two cuts. After slow cuts, the link rests restFactor times as long as the fastest of
+	// every is the shortest time between the beginnings of two regular cuts. After slow cuts, the link rests restFactor times as long as the fastest of
 	// the last restCuts took. A single cut can be slow only because the broker was busy, and the standby must not wait nine times as long for that.
 	every      = time.Second
 	restFactor = 9
@@ -57,8 +57,9 @@ type Cutter struct {
 	Target kafka.TopicID
 	// Rewinder returns that of the link which mirrors the live Kafka, or nil while that link is starting.
 	Rewinder func(link kafka.TopicID) *rewind.Rewinder
-	// Wake is called after each cut.
+	// Wake is called after each regular cut, and Pass after each quick one.
 	Wake func()
+	Pass func(context.Context, *Cut)
 
 	// Only Run uses these. They say since when the cuts have lacked a topic of this cluster, and an internal topic of the source.
 	unusableSince, noLogSince time.Time
@@ -67,9 +68,12 @@ type Cutter struct {
 	behindSince map[kafka.TopicPartition]time.Time
 	starvation  starvation
 
-	mu      sync.Mutex // guards the fields below
-	last    *Cut
-	problem error
+	leftOutGroups atomic.Bool
+
+	mu               sync.Mutex // guards the fields below
+	last, withGroups *Cut
+	groupsAt         time.Time // see NeedGroupsAt
+	problem          error
 }
 
 // Last returns the newest cut, or nil. The error says why there is no newer one.
@@ -79,28 +83,73 @@ func (c *Cutter) Last() (*Cut, error) {
 	return c.last, c.problem
 }
 
+// LastWithGroups returns the newest cut that has the offsets of groups, or nil.
+func (c *Cutter) LastWithGroups() *Cut {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.withGroups
+}
+
+// HasLeftOutGroups reports whether the last regular cut has, so that LastWithGroups is older.
+func (c *Cutter) HasLeftOutGroups() bool { return c.leftOutGroups.Load() }
+
+// NeedGroupsAt lets the cuts leave out the groups until shortly before a time.
+func (c *Cutter) NeedGroupsAt(t time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.groupsAt = t
+}
+
+func (c *Cutter) needsGroupsBefore(t time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.groupsAt.Before(t)
+}
+
 // Run makes cuts until ctx ends. It only waits while the link is no target that needs any.
 func (c *Cutter) Run(ctx context.Context) {
-	defer c.keep(nil, nil)
+	defer c.keepNone(nil)
 	var recent pace
+	var rest time.Duration
+	var made *Cut
 	for ctx.Err() == nil {
 		c.awaitWork(ctx)
-		began := c.Broker.Now()
-		bounded, cancel := context.WithTimeout(ctx, rewind.PlanMax)
-		p, err := c.plan(bounded)
-		cancel()
-		took := c.Broker.Now().Sub(began)
-		if last, _ := c.Last(); err != nil {
-			c.keep(last, err)
-		} else if p == nil {
-			c.keep(nil, nil)
-		} else {
-			c.keep(&Cut{p, took, slices.Collect(maps.Keys(c.starvation.torn))}, nil)
+		logged := c.loggedTransactions(ctx)
+		// After a failure, only a whole cut shows that the problem has ended.
+		withGroups := made == nil || c.needsGroupsBefore(c.Broker.Now().Add(max(every, rest)))
+		var took time.Duration
+		made, took = c.cut(ctx, withGroups)
+		c.leftOutGroups.Store(!withGroups)
+		if made != nil {
 			c.Wake()
-			c.Broker.Logger.Debug("made a cut for a standby", "link_id", c.Target.String(), "took", took)
+		} else {
+			logged = 0 // no quick cuts
 		}
-		backoff.Sleep(ctx, recent.restAfter(took))
+		rest = recent.restAfter(took)
+		c.cutQuickly(ctx, c.Broker.Now().Add(rest), took, logged)
 	}
+}
+
+// cut returns nil unless it has made one.
+func (c *Cutter) cut(ctx context.Context, withGroups bool) (_ *Cut, took time.Duration) {
+	began := c.Broker.Now()
+	ctx, cancel := context.WithTimeout(ctx, rewind.PlanMax)
+	defer cancel()
+	p, err := c.plan(ctx, withGroups)
+	took = c.Broker.Now().Sub(began)
+	if err != nil || p == nil {
+		c.keepNone(err)
+		return nil, took
+	}
+	made := &Cut{p, took, slices.Collect(maps.Keys(c.starvation.torn))}
+	c.Broker.Logger.Debug("made a cut for a standby", "link_id", c.Target.String(), "took", took)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last, c.problem = made, nil
+	if withGroups {
+		c.withGroups = made
+	}
+	return made, took
 }
 
 // pace has the times of the last cuts, the oldest first.
@@ -126,10 +175,14 @@ func (c *Cutter) awaitWork(ctx context.Context) {
 	})
 }
 
-func (c *Cutter) keep(last *Cut, problem error) {
+// keepNone notes why there is no new cut. Without a problem, there is nothing to cut, and the earlier cuts no longer count.
+func (c *Cutter) keepNone(problem error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.last, c.problem = last, problem
+	c.problem = problem
+	if problem == nil {
+		c.last, c.withGroups = nil, nil
+	}
 }
 
 var (
@@ -139,7 +192,7 @@ var (
 )
 
 // plan returns nil if there is nothing to cut.
-func (c *Cutter) plan(ctx context.Context) (*rewind.Plan, error) {
+func (c *Cutter) plan(ctx context.Context, withGroups bool) (*rewind.Plan, error) {
 	img := c.Broker.Metadata.Image()
 	link := stored.MoveOver(img, c.Target)
 	if !stored.CutsForTarget(img, link) || ctx.Err() != nil {
@@ -154,7 +207,7 @@ func (c *Cutter) plan(ctx context.Context) (*rewind.Plan, error) {
 		return nil, errStarting
 	}
 	now := c.Broker.Now()
-	terms := &rewind.Standby{Standing: true, Starved: c.starvation.leftOut, MayLeaveOut: func(tp kafka.TopicPartition) bool {
+	terms := &rewind.Standby{Standing: true, OnlyRecords: !withGroups, Starved: c.starvation.leftOut, MayLeaveOut: func(tp kafka.TopicPartition) bool {
 		since, isBehind := c.behindSince[tp]
 		return isBehind && now.Sub(since) >= staysBehind
 	}}

@@ -190,7 +190,15 @@ func (k *Keeper) Look(ctx context.Context, mirrors []stored.Mirror) (Now, error)
 	if err != nil {
 		return Now{}, err
 	}
-	now := Now{Members: members}
+	return k.addLogs(ctx, mirrors, topics, Now{Members: members})
+}
+
+// LookAtLogs is Look without the groups.
+func (k *Keeper) LookAtLogs(ctx context.Context, mirrors []stored.Mirror) (Now, error) {
+	return k.addLogs(ctx, mirrors, nil, Now{})
+}
+
+func (k *Keeper) addLogs(ctx context.Context, mirrors []stored.Mirror, topics map[kafka.TopicID]Topic, now Now) (Now, error) {
 	now.Live, _ = liveQuery.Await(ctx, k, leaders.Of(mirrors...), leaders.None{}) // each topic is checked below
 	now.Checkpoint = Checkpoint{AtMs: k.Broker.Now().UnixMilli(), Topics: make(map[kafka.TopicID]Topic, len(mirrors))}
 	for _, m := range mirrors {

@@ -22,6 +22,8 @@ const (
 	// authenticate again, so it must be younger than the broker's connections.max.reauth.ms.
 	pipesKept = 64
 	pipeLife  = 30 * time.Second
+	// A connection that has had busyUses users gets a successor renewBefore its end, so that no write waits for a new one.
+	busyUses, renewBefore = 30, 5 * time.Second
 	// pipeFresh is for how long after its last use a connection counts as open. No broker restarts that fast, and the check costs a millisecond.
 	pipeFresh = 50 * time.Millisecond
 )
@@ -34,6 +36,8 @@ type pipe struct {
 	conn           net.Conn
 	in             *bufio.Reader
 	opened, used   time.Time
+	uses           int
+	isRenewed      bool
 	patience       time.Duration // for a request or a response. A broker may wait for its replicas for as long as a request says
 	format         *kmsg.RequestFormatter
 	out            []byte
@@ -67,6 +71,10 @@ func (c *Cluster) pipe(ctx context.Context, broker int32) (*pipe, error) {
 	if p := c.openPipe(address); p != nil {
 		return p, nil
 	}
+	return c.dialPipe(ctx, address)
+}
+
+func (c *Cluster) dialPipe(ctx context.Context, address string) (*pipe, error) {
 	if err := c.gate(); err != nil {
 		return nil, err
 	}
@@ -140,7 +148,31 @@ func (p *pipe) release() {
 	p.fetched = keptIfSmall(p.fetched)
 	p.out = keptIfSmall(p.out)
 	p.used = time.Now()
+	p.uses++
 	c.pipes[p.address] = append(c.pipes[p.address], p)
+	if !p.isRenewed && p.uses >= busyUses && p.used.Sub(p.opened) >= pipeLife-renewBefore {
+		p.isRenewed = true
+		c.wg.Go(func() { c.renewPipe(p.address) })
+	}
+}
+
+// renewPipe adds an unused connection, and closes those that are too old. After an error, the next user opens one, and gets the error itself.
+func (c *Cluster) renewPipe(address string) {
+	if p, err := c.dialPipe(c.ctx, address); err == nil {
+		p.release()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return
+	}
+	c.pipes[address] = slices.DeleteFunc(c.pipes[address], func(p *pipe) bool {
+		if time.Since(p.opened) < pipeLife {
+			return false
+		}
+		p.conn.Close()
+		return true
+	})
 }
 
 // Under steady traffic, a connection is taken and released for every few batches, and growing its buffers again each time would be most of a

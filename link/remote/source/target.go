@@ -47,6 +47,8 @@ type Target interface {
 	// ProducerExpiration is producer.id.expiration.ms, or Kafka's default if the principal may not read it.
 	ProducerExpiration(ctx context.Context) time.Duration
 	CreateTopic(ctx context.Context, name string, partitions int32, replicas int16, configs map[string]string) error
+	// CreateTopics returns the errors of single topics.
+	CreateTopics(ctx context.Context, topics map[string]configplan.NewTopic) (map[string]error, error)
 	DeleteTopic(ctx context.Context, name string, id kafka.TopicID) error
 	Widen(ctx context.Context, name string, partitions int32) error
 	// Configure sets configs, by topic. A nil value removes the config. It returns the errors of single topics.
@@ -230,8 +232,13 @@ func (c *Cluster) timeoutMillis() int32 { return int32(c.cfg.RequestTimeout.Mill
 
 // CreateTopic implements Target.
 func (c *Cluster) CreateTopic(ctx context.Context, name string, partitions int32, replicas int16, configs map[string]string) error {
-	failed, err := c.createTopics(ctx, map[string]configplan.NewTopic{name: {Partitions: partitions, Replicas: replicas, Configs: configs}}, false)
+	failed, err := c.CreateTopics(ctx, map[string]configplan.NewTopic{name: {Partitions: partitions, Replicas: replicas, Configs: configs}})
 	return cmp.Or(err, failed[name])
+}
+
+// CreateTopics implements Target.
+func (c *Cluster) CreateTopics(ctx context.Context, topics map[string]configplan.NewTopic) (map[string]error, error) {
+	return c.createTopics(ctx, topics, false)
 }
 
 func (c *Cluster) createTopics(ctx context.Context, topics map[string]configplan.NewTopic, validateOnly bool) (map[string]error, error) {
@@ -253,8 +260,7 @@ func refusedTopics(answers []kmsg.CreateTopicsResponseTopic) map[string]error {
 }
 
 func (c *Cluster) askToCreate(ctx context.Context, topics map[string]configplan.NewTopic, validateOnly bool) (answers []kmsg.CreateTopicsResponseTopic, _ error) {
-	const topicsAtOnce = 20 // Kafka refuses a request for more than 10,000 partitions
-	for some := range slices.Chunk(slices.Sorted(maps.Keys(topics)), topicsAtOnce) {
+	for _, some := range creationRequests(topics) {
 		rq := &kmsg.CreateTopicsRequest{TimeoutMillis: c.timeoutMillis(), ValidateOnly: validateOnly}
 		for _, name := range some {
 			topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: topics[name].Partitions, ReplicationFactor: topics[name].Replicas}
@@ -270,6 +276,21 @@ func (c *Cluster) askToCreate(ctx context.Context, topics map[string]configplan.
 		answers = append(answers, resp.Topics...)
 	}
 	return answers, nil
+}
+
+// creationRequests returns the names for each request. Kafka refuses one that needs more than 10,000 records of metadata.
+func creationRequests(topics map[string]configplan.NewTopic) (requests [][]string) {
+	const recordsMost = 2000
+	records := 0
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		needs := 1 + int(topics[name].Partitions) + len(topics[name].Configs)
+		if len(requests) == 0 || records+needs > recordsMost {
+			requests, records = append(requests, nil), 0
+		}
+		requests[len(requests)-1] = append(requests[len(requests)-1], name)
+		records += needs
+	}
+	return requests
 }
 
 // DeleteTopic implements Target. It names the topic by its ID, so a late request cannot delete its successor.

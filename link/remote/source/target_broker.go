@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -23,6 +24,8 @@ type Exchanger interface {
 	Exchange(calls []*Call)
 	// Relays reports whether an agent takes RelayAppends.
 	Relays() bool
+	// Opened returns when the connection was opened.
+	Opened() time.Time
 	Close()
 }
 
@@ -53,6 +56,7 @@ type Call struct {
 	MaxBytes     int
 	Appends      []Append
 	Time         time.Duration // in which they may begin
+	skipsHigh    bool          // after its markers
 	guard        Guard
 	onLanded     func(end kafka.Offset)
 	contact      *Contact  // the same for all calls of a wave
@@ -154,6 +158,8 @@ func (c *Cluster) Broker(ctx context.Context, id int32) (Exchanger, error) {
 	return l, nil
 }
 
+func (l *leader) Opened() time.Time { return l.opened }
+
 func (l *leader) Close() {
 	if l.stop() {
 		l.release()
@@ -188,7 +194,8 @@ func (l *leader) Exchange(calls []*Call) {
 	bounded := with(AskBounds, AskProducer)
 	l.listOffsets(bounded, consumer, kafka.ReadUncommitted, earliest, func(c *Call) *kafka.Offset { return &c.Start })
 	l.listOffsets(bounded, consumer, kafka.ReadCommitted, latest, func(c *Call) *kafka.Offset { return &c.Stable })
-	l.listOffsets(with(AskBounds, AskProducer, WriteMarkers), consumer, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.High })
+	needHigh := slices.DeleteFunc(with(AskBounds, AskProducer, WriteMarkers), func(c *Call) bool { return c.skipsHigh })
+	l.listOffsets(needHigh, consumer, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.High })
 	l.listOffsets(with(AskBounds, AskProducer, AskTip), debuggingReplica, kafka.ReadUncommitted, latest, func(c *Call) *kafka.Offset { return &c.End })
 	for _, same := range grouped(with(FetchRecords), func(c *Call) kafka.Isolation { return c.Isolation }) {
 		l.fetch(same)
@@ -348,11 +355,12 @@ func (l *leader) mark(calls []*Call) {
 		asked[c.Partition] = c
 	}
 	add(l, rq, calls, (*Call).fail, func(resp *kmsg.WriteTxnMarkersResponse, open answers) {
-		clear(open) // only the end offset says what has landed
+		maps.DeleteFunc(open, func(_ kafka.TopicPartition, c *Call) bool { return !c.skipsHigh }) // only the end offset says what has landed
 		for _, m := range resp.Markers {
 			for _, t := range m.Topics {
 				for _, p := range t.Partitions {
 					if c := asked[kafka.TopicPartition{Topic: t.Topic, Partition: p.Partition}]; c != nil {
+						delete(open, c.Partition)
 						c.Refusal = cmp.Or(c.Refusal, kafka.ErrorCode(p.ErrorCode))
 					}
 				}

@@ -32,11 +32,15 @@ type Partition interface {
 	// Mark writes COMMIT markers, and returns the high watermark after that. The response has no offset, and one error code for all of them.
 	// MarkersMax is how many of them keep a wave short.
 	Mark(markers []pushplan.Marker) (high kafka.Offset, refusal kafka.ErrorCode, err error)
+	// MarkOne writes one marker, whose error code is its own, and saves the question for the high watermark.
+	MarkOne(marker pushplan.Marker) (refusal kafka.ErrorCode, err error)
 	MarkersMax() int64
 	// Relay has an agent carry out appends for about a time, if Relays reports true. It returns how many have landed. Without an error, that is at
 	// least one, and the others were not sent.
 	Relay(appends []Append, limit time.Duration) (done int, _ error)
 	Relays() bool
+	// Opened returns when its connection was opened. The broker has not restarted since, or the next request fails.
+	Opened() time.Time
 	// Fetch returns some batches from an offset on, without waiting for more. They are valid until the next Fetch. It waits for a quota.
 	Fetch(from kafka.Offset, isolation kafka.Isolation) (batch.Batches, []kafka.Aborted, error)
 	DeleteBefore(offset kafka.Offset) error
@@ -226,6 +230,11 @@ func (s *seat) Mark(markers []pushplan.Marker) (high kafka.Offset, refusal kafka
 	return c.High, c.Refusal, c.Err
 }
 
+func (s *seat) MarkOne(marker pushplan.Marker) (refusal kafka.ErrorCode, err error) {
+	c := s.ask(Call{Step: WriteMarkers, Markers: []pushplan.Marker{marker}, skipsHigh: true})
+	return c.Refusal, c.Err
+}
+
 func (s *seat) MarkersMax() int64 { return int64(max(waveMarkers/len(s.lane.seats), markersLeast)) }
 
 func (s *seat) Relay(appends []Append, limit time.Duration) (done int, _ error) {
@@ -234,6 +243,8 @@ func (s *seat) Relay(appends []Append, limit time.Duration) (done int, _ error) 
 }
 
 func (s *seat) Relays() bool { return s.lane.broker.Relays() }
+
+func (s *seat) Opened() time.Time { return s.lane.broker.Opened() }
 
 func (s *seat) DeleteBefore(offset kafka.Offset) error {
 	return s.ask(Call{Step: DeleteRecords, Offset: offset}).Err

@@ -36,6 +36,8 @@ const (
 type Waves struct {
 	// InOrder runs one partition at a time.
 	InOrder bool
+	// AloneFor is how long one goroutine runs the partitions of a step before others help it. Starting those takes longer than a few small steps.
+	AloneFor time.Duration
 	// SeatsEach is how many partitions of a broker share a connection before they get another; 0 for 1.
 	SeatsEach int
 	// Beside is how many other runs share the memory and FetchMax with this one.
@@ -76,7 +78,7 @@ func (w Waves) Run(ctx context.Context, n int, do func(i int, open Open)) {
 		}
 	}
 	w.advance(slices.DeleteFunc(opened, func(s *seat) bool { return s.err == nil }))
-	w.each(len(lanes), len(lanes), func(i int) { w.serve(ctx, lanes[i]) })
+	w.each(len(lanes), len(lanes), 0, func(i int) { w.serve(ctx, lanes[i]) })
 }
 
 func newSeat(do func(Open)) *seat {
@@ -100,8 +102,8 @@ func newSeat(do func(Open)) *seat {
 	return s
 }
 
-// each calls do with each number below n, for some at a time.
-func (w Waves) each(n, atOnce int, do func(int)) {
+// each calls do with each number below n, for some at a time. It begins with one at a time, unless aloneFor is 0.
+func (w Waves) each(n, atOnce int, aloneFor time.Duration, do func(int)) {
 	var taken atomic.Int64
 	work := func() {
 		for i := taken.Add(1); i <= int64(n); i = taken.Add(1) {
@@ -109,17 +111,35 @@ func (w Waves) each(n, atOnce int, do func(int)) {
 		}
 	}
 	var wg sync.WaitGroup
-	for i := 1; i < min(n, atOnce) && !w.InOrder; i++ {
-		wg.Go(work)
+	defer wg.Wait()
+	help := func() {
+		for range min(n, atOnce) - 1 {
+			wg.Go(work)
+		}
+	}
+	switch {
+	case n <= 1 || w.InOrder:
+	case aloneFor == 0:
+		help()
+	default:
+		wg.Add(1)
+		timer := time.AfterFunc(aloneFor, func() {
+			defer wg.Done()
+			help()
+		})
+		defer func() {
+			if timer.Stop() {
+				wg.Done()
+			}
+		}()
 	}
 	work()
-	wg.Wait()
 }
 
 // advance lets partitions run until they wait, and returns those that have not ended.
 func (w Waves) advance(seats []*seat) []*seat {
 	waiting := make([]*seat, len(seats))
-	w.each(len(seats), workers, func(i int) {
+	w.each(len(seats), workers, w.AloneFor, func(i int) {
 		if s := seats[i]; s.next() {
 			waiting[i] = s
 		} else if s.lane != nil {
@@ -152,7 +172,7 @@ type brokerOf struct {
 func (w Waves) locate(ctx context.Context, seats []*seat) map[*seat]brokerOf {
 	topics := grouped(seats, func(s *seat) place { return place{on: s.on, tp: kafka.TopicPartition{Topic: s.tp.Topic}, id: s.id} })
 	found, errs := make([]fetcher.Leaders, len(topics)), make([]error, len(topics))
-	w.each(len(topics), lookupsAtOnce, func(i int) {
+	w.each(len(topics), lookupsAtOnce, w.AloneFor, func(i int) {
 		all := topics[i][0].place
 		for _, s := range topics[i] {
 			all.tp.Partition, all.refresh = max(all.tp.Partition, s.tp.Partition), all.refresh || s.refresh

@@ -20,6 +20,8 @@ type MoveTopic struct {
 	Bytes int64
 	// Sample is of its largest partition. It is zero if none was read.
 	Sample HoleSample
+	// CommitRate is how many commits that partition has lately got in a second. It is 0 if none were found.
+	CommitRate float64
 	// NoFillers says why the target can give a compacted topic only markers. It is empty if fillers are possible.
 	NoFillers string
 }

@@ -21,6 +21,10 @@ const (
 	ForecastMax = 10_000 * time.Hour
 )
 
+// CommitsMost returns how many commits per second a copy can write to one partition without an agent. It waits for the records before each marker,
+// and then for the marker (rule F2).
+func CommitsMost(roundTrip time.Duration) float64 { return 0.5 / roundTrip.Seconds() }
+
 // Sample is the state of a copy after a round. Its offsets are summed over the partitions of a topic.
 type Sample struct {
 	At                       time.Time

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -44,6 +45,13 @@ func Mirrors(img *meta.Image, link kafka.TopicID) []Mirror {
 	}
 	slices.SortFunc(list, func(a, b Mirror) int { return strings.Compare(a.Topic.Name, b.Topic.Name) })
 	return list
+}
+
+// RestAfterLook returns how long a loop waits after it has looked at all mirror topics. Each new topic changes the metadata several times, so
+// without a rest that grows with their number, creating them would cost its square.
+func RestAfterLook(img *meta.Image) time.Duration {
+	const unrested, restEach = 100, 100 * time.Microsecond
+	return min(time.Duration(max(len(img.Mirrors)-unrested, 0))*restEach, time.Second)
 }
 
 // BatchMax is how many records one metadata transaction may change.

@@ -11,9 +11,18 @@ import (
 )
 
 // PushesOver lists the pushes of a link in a fixed order.
-func PushesOver(img *meta.Image, link kafka.TopicID) (list []*meta.Push) {
+func PushesOver(img *meta.Image, link kafka.TopicID) []*meta.Push {
+	return pushesWhere(img, func(rec *meta.Push) bool { return rec.Link == link })
+}
+
+// PushesIn is PushesOver for one stage.
+func PushesIn(img *meta.Image, link kafka.TopicID, stage pushplan.Stage) []*meta.Push {
+	return pushesWhere(img, func(rec *meta.Push) bool { return rec.Link == link && StageOf(rec) == stage })
+}
+
+func pushesWhere(img *meta.Image, is func(*meta.Push) bool) (list []*meta.Push) {
 	for _, rec := range img.Pushes {
-		if rec.Link == link {
+		if is(rec) {
 			list = append(list, rec)
 		}
 	}

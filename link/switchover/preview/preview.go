@@ -87,6 +87,7 @@ func (m Move) Plan(ctx context.Context) (none api.MovePlan, _ error) {
 		w.fence = m.fenceWords(ctx)
 	}
 	p := w.plan()
+	m.addAgent(w, &p)
 	if w.isStandby {
 		m.addStandby(ctx, w, &p)
 		m.addRights(ctx, asked.Topics, &p)

@@ -44,7 +44,11 @@ func clockVerbs(w *world) {
 	w.verbs["states"] = func([]string) (string, error) { return strings.Join(states(w.image()), " "), nil }
 	w.onStored = append(w.onStored, func(before, after *meta.Image) {
 		old := states(before)
-		if entered := slices.DeleteFunc(states(after), func(state string) bool { return slices.Contains(old, state) }); len(entered) > 0 {
+		isOld := func(state string) bool {
+			_, is := slices.BinarySearch(old, state)
+			return is
+		}
+		if entered := slices.DeleteFunc(states(after), isOld); len(entered) > 0 {
 			w.note("%s", entered)
 			c.see(entered)
 		}

@@ -58,3 +58,18 @@ func TestFailoverWithManyLocksSendsFewFilters(t *testing.T) {
 		})
 	}
 }
+
+// The times of its subtests show how the work of a pair grows with its topics, because the waits of the simulator take none.
+func TestCostOfADrill(t *testing.T) {
+	tier.Nightly(t, "it has 1,000 topics")
+	for _, topics := range []int{100, 1000} {
+		t.Run(fmt.Sprint(topics), func(t *testing.T) {
+			simulate(t, 0, func(w *world) {
+				w.script("target start", fmt.Sprint("kafka create-many logs ", topics), "move --protect --yes", "pass 40s")
+				w.shows("hawser link failover prod --yes", "is live")
+				w.do("pass 40s")
+				w.shows("hawser link status prod", "PROTECTED")
+			})
+		})
+	}
+}

@@ -126,6 +126,10 @@ func targetVerbs(w *world) {
 	w.act("kafka clock", func(args []string) { w.kafka.SetClock(w.duration(args[0])) })
 	does("dead-disk", func(k *target, _ []string) { k.FailDisk() })
 	does("corrupt", func(k *target, args []string) { k.Partition(w.partition(args[0])).Corrupt() })
+	does("lose", func(k *target, args []string) {
+		k.Partition(w.partition(args[0])).Lose(kafka.Offset(w.number(args, 1)))
+		w.hangUp() // a broker loses records in a restart
+	})
 	does("leave", func(k *target, args []string) { k.Leave(args[0]) })
 	does("password", func(k *target, args []string) { k.Password(args[0]) })
 	does("refuse", func(k *target, refused []string) { k.Policy(refusing(refused)) })
