@@ -23,7 +23,7 @@ func TestStandbyLag(t *testing.T) {
 	var all table
 	t.Run("near", func(t *testing.T) {
 		copies := lagCopies{}
-		for _, partitions := range []int{900, 1000, 1500} { // the fetcher begins to pause above 1,000
+		for _, partitions := range []int{900, 1000, 1500} {
 			t.Run(fmt.Sprint(partitions), func(sub *testing.T) {
 				copies.grow(t, partitions, 0)
 				for _, rate := range []int{lightRate, busyRate, heavyRate} {
@@ -100,14 +100,12 @@ var quickMirrorMaker = []string{"dst.producer.linger.ms=0", "producer.override.l
 
 // widen wakes the copy, and returns when its target has this many topics.
 func (c *lagCopy) widen(t *testing.T, topics int) {
-	had := len(c.topics)
 	c.grow(t, topics)
 	c.signal(t, unix.SIGCONT)
-	if c.hawser == nil {
-		c.createTopics(t, c.target.client, c.prefix, had)
-		return
+	c.await(t, c.target.client, c.prefix, 0)
+	if c.hawser != nil {
+		c.hawser.awaitPushes(t, targetLink, topics, func(p api.Push) bool { return p.KeepsUp })
 	}
-	c.hawser.awaitPushes(t, targetLink, topics, func(p api.Push) bool { return p.KeepsUp })
 }
 
 // compare adds a row to a table. medianGoal is the most that hawser's median may be, as a multiple of MirrorMaker's.

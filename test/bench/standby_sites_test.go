@@ -50,6 +50,12 @@ func startSites(t *testing.T, partitions int, settings ...string) *sites {
 }
 
 func startUnlinkedSites(t *testing.T, partitions int, settings ...string) *sites {
+	s := startEmptySites(t, settings...)
+	s.widen(t, partitions)
+	return s
+}
+
+func startEmptySites(t *testing.T, settings ...string) *sites {
 	at := guarded
 	at.logins = true
 	at.more += "log.index.size.max.bytes=100000\nbroker.session.timeout.ms=120000\n"
@@ -59,7 +65,6 @@ func startUnlinkedSites(t *testing.T, partitions int, settings ...string) *sites
 	if results, err := kadm.NewClient(s.a.client).CreateACLs(t.Context(), allowed); err != nil || results[0].Err != nil {
 		t.Fatal(results, err)
 	}
-	s.widen(t, partitions)
 	s.hawser = startIn(t, t.TempDir(), hawserBinary(t), append(settings, profilesOn)...)
 	return s
 }
