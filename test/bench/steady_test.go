@@ -200,7 +200,7 @@ func (tr *traffic) startMirrorMaker(t *testing.T, target *kafkaBroker, settings 
 
 func (s standby) signal(t *testing.T, signal unix.Signal) {
 	if err := unix.Kill(s.pids[0], signal); err != nil {
-		t.Error(err)
+		t.Fatal(err)
 	}
 	backoff.Sleep(context.Background(), time.Second) // its last long polls end without records of the next run
 }
