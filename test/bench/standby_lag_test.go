@@ -66,7 +66,7 @@ func (copies lagCopies) grow(t *testing.T, partitions int, away time.Duration) {
 			period = warmUp
 		}
 		c := copies[program]
-		c.measure(t, c.standby, usualRate, window(t, period), 1)
+		c.measure(t, c.standby, busyRate, window(t, period), 1)
 		c.signal(t, unix.SIGSTOP)
 	}
 }

@@ -1,6 +1,7 @@
 package writer
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -32,7 +33,7 @@ type follower struct {
 	queued map[int32]map[kafka.PartitionID]bool
 
 	mu sync.Mutex // guards the fields below
-	// quickest is about the time of the quickest recent trip to each broker, which tells its distance from a busy machine.
+	// quickest is the time of the quickest trip to each broker. Later trips can be slow because a machine is busy, and more of them would not help.
 	quickest map[int32]time.Duration
 	due      map[kafka.PartitionID]bool // they have changed before their alarm was set
 }
@@ -103,11 +104,10 @@ func (f *follower) tripsFor(broker int32) int {
 	return min(max(int(f.quickest[broker]/tripEvery), tripsAtOnce), tripsMost)
 }
 
-// noteTrip lowers the estimate at once, and raises it slowly.
 func (f *follower) noteTrip(broker int32, took time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.quickest[broker] = min(took, f.quickest[broker]+tripEvery/8)
+	f.quickest[broker] = min(took, cmp.Or(f.quickest[broker], took))
 }
 
 // follow runs the rounds of partitions that have changed, and reports whether there were any. sharing says who else uses the memory.
