@@ -81,3 +81,18 @@ func TestAFarStandbyWithTooManyCommitsNamesTheAgent(t *testing.T) {
 		}
 	})
 }
+
+// Both Kafkas are far here. Each record must be on the standby after three round trips, of which its fetch can take two.
+func TestAFarStandbyKeepsUpWithManyBusyPartitions(t *testing.T) {
+	const partitions = 20
+	simulate(t, 0, func(w *world) {
+		w.script("target start", fmt.Sprint("kafka create orders ", partitions), "move --protect --yes", "pass 40s", "network distance 10us",
+			"network far 50ms")
+		for n := range 50 * partitions {
+			w.script(fmt.Sprintf("kafka write orders/%d a=%d", n%partitions, n), "pass 10ms")
+			if due := n - 15; due >= 20*partitions {
+				w.shows(fmt.Sprint("target read orders/", due%partitions), fmt.Sprint("a=", due))
+			}
+		}
+	})
+}
