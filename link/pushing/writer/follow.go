@@ -3,13 +3,13 @@ package writer
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/hawserio/hawser/internal/wakeup"
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/pushplan"
 	"github.com/hawserio/hawser/meta"
@@ -89,7 +89,7 @@ func (l *Leader) startTrips(ctx context.Context, f *follower) {
 		f.queued[broker] = nil // the broker keeps its share of the memory
 		go func() {
 			began := l.Broker.Now()
-			if l.follow(t, ids, source.Waves{OtherBrokers: otherBrokers, Beside: (most - 1) / tripsAtOnce}) {
+			if l.follow(t, ids, otherBrokers, most) {
 				f.noteTrip(broker, l.Broker.Now().Sub(began))
 			}
 			l.trips.close(t)
@@ -110,8 +110,9 @@ func (f *follower) noteTrip(broker int32, took time.Duration) {
 	f.quickest[broker] = min(took, cmp.Or(f.quickest[broker], took))
 }
 
-// follow runs the rounds of partitions that have changed, and reports whether there were any. sharing says who else uses the memory.
-func (l *Leader) follow(t *trip, changed map[kafka.PartitionID]bool, sharing source.Waves) bool {
+// follow runs the rounds of partitions that have changed, in one of up to most trips to their broker. It reports whether a batch has landed,
+// because only such a trip says how far the broker is.
+func (l *Leader) follow(t *trip, changed map[kafka.PartitionID]bool, otherBrokers, most int) (hasLanded bool) {
 	img := l.Broker.Metadata.Image()
 	if link := img.Links[l.Link]; link == nil || link.PausedMs != 0 {
 		return false
@@ -139,9 +140,9 @@ func (l *Leader) follow(t *trip, changed map[kafka.PartitionID]bool, sharing sou
 	waves := l.roundWaves(t.ctx, until, 0)
 	waves.SeatsEach = followersEach
 	waves.AloneFor = followsAloneFor
-	waves.OtherBrokers, waves.Beside = sharing.OtherBrokers, sharing.Beside
+	waves.OtherBrokers, waves.Beside = otherBrokers, (most-1)/tripsAtOnce
 	l.workInWaves(t.ctx, rounds, waves)
-	return len(rounds) > 0
+	return slices.ContainsFunc(rounds, func(r *round) bool { return r.reached && r.sent.bytes > 0 })
 }
 
 func (f *follower) changed() map[kafka.PartitionID]bool {
@@ -179,7 +180,8 @@ func (r *round) resumeQuickly() (bool, error) {
 	end := r.Pushed.Target
 	if !r.hasJustLanded() {
 		found, err := r.askProducer(r.remote.Tip)
-		if err != nil || !found.Known || found.Sequence != r.expected || found.End != end {
+		isAsLeft := found.Known && found.Sequence == r.expected && found.End == end
+		if err != nil || !isAsLeft {
 			return false, err
 		}
 	}
@@ -203,5 +205,6 @@ const landedCounts = time.Second
 func (r *round) hasJustLanded() bool {
 	isRecent := r.leader.Broker.Now().Sub(r.landed.at) < landedCounts
 	isSameProcess := r.remote.Contact().Broker == r.landed.broker && r.remote.Opened().Before(r.landed.at)
-	return isRecent && isSameProcess && footprint.Locks(r.rec) && r.knowsSequence()
+	hasLostNothing := isSameProcess && r.knowsSequence()
+	return isRecent && hasLostNothing && footprint.Locks(r.rec)
 }

@@ -96,3 +96,24 @@ func TestAFarStandbyKeepsUpWithManyBusyPartitions(t *testing.T) {
 		}
 	})
 }
+
+// With three trips at a time, two brokers at 50 ms could get only 120 requests a second.
+func TestAFarStandbyGetsMoreTripsAtATime(t *testing.T) {
+	const partitions, batches = 40, 1000 // in 5 s
+	simulate(t, 0, func(w *world) {
+		w.script("target start", fmt.Sprint("kafka create orders ", partitions), "move --protect --yes",
+			"target delay 1 50ms", "target delay 2 50ms", "pass 90s")
+		var writes atomic.Int64
+		w.target.Load().Observe(func(r stubtest.Request, _ kmsg.Response) {
+			if _, is := r.Request.(*kmsg.ProduceRequest); is {
+				writes.Add(1)
+			}
+		})
+		for n := range batches {
+			w.script(fmt.Sprintf("kafka write orders/%d a=%d", n%partitions, n), "pass 5ms")
+		}
+		if n := writes.Load(); n <= 5*120 {
+			w.fail("%d batches have had to share %d requests", batches, n)
+		}
+	})
+}
