@@ -19,7 +19,7 @@ func (b *Broker) openPartitions(ctx context.Context) error {
 	b.owner = partition.NewOwner(b.cfg.clone.configure(partition.Config{
 		ClusterID:         cluster.ID,
 		ProducerPrefix:    cluster.ProducerPrefix,
-		SyncDelay:         b.values.Millis("hawser.sync.delay.ms"),
+		SyncDelay:         max(b.values.Millis("hawser.sync.delay.ms"), time.Microsecond), // 0 would select the default
 		SyncBytes:         b.values.Int("hawser.sync.bytes"),
 		UnsyncedMax:       b.values.Int("hawser.unsynced.max.bytes"),
 		FlushInterval:     b.values.Millis("hawser.store.flush.interval.ms"),
