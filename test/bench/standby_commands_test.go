@@ -48,7 +48,7 @@ func TestStandbyCommands(t *testing.T) {
 			c.step(t, "repaired", func() { c.hawser.mustSay(t, "link repair prod --yes", "10 records") })
 		})
 	}
-	all.conclude(t, all.programs, all.figures)
+	all.conclude(t, all.programs, nil)
 }
 
 func second[T any](_ T, err error) error { return err }

@@ -294,7 +294,8 @@ func (tr *traffic) measure(t *testing.T, s standby, rate int, period time.Durati
 func improving(windows []figures) bool {
 	first, last := windows[0], windows[len(windows)-1]
 	for i, name := range first.names {
-		if (name == usualLag || name == cpuEach) && last.values[i] < 0.85*first.values[i] {
+		hasFallen := first.values[i] > 0 && last.values[i] < 0.85*first.values[i] // a late acknowledgement can make a lag negative
+		if (name == usualLag || name == cpuEach) && hasFallen {
 			return true
 		}
 	}

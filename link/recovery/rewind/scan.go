@@ -310,7 +310,8 @@ var commitsQuery = scanQuery("rewind.commits", func(ctx context.Context, p *part
 		}
 		next = b.NextOffset()
 		run, err := found.add(b, count)
-		if err != nil || b.IsControl() || run < 0 && in.NoPlain {
+		isUnwantedPlain := run < 0 && in.NoPlain
+		if err != nil || b.IsControl() || isUnwantedPlain {
 			return err
 		}
 		for r, err := range b.Records(plainMax) {
