@@ -6,14 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/local/logins"
-	"github.com/hawserio/hawser/link/local/outage"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/source"
-	"github.com/hawserio/hawser/link/state/aclplan"
 	"github.com/hawserio/hawser/link/state/footprint"
 	"github.com/hawserio/hawser/link/state/mirror"
 	"github.com/hawserio/hawser/link/state/obstacle"
@@ -210,42 +207,6 @@ func refusalOf(a *assessment, tears obstacle.Obstacle) obstacle.Obstacle {
 		return tears
 	}
 	return a.plan.Obstacle
-}
-
-// Topics and ACLs that were created here during an outage do not return with the failback of other topics. nameLeftovers warns of them once, in
-// the outcome of the first failback that was accepted.
-func (e *execution) nameLeftovers(ctx context.Context, img *meta.Image, outcomes []Outcome) {
-	first := slices.IndexFunc(outcomes, func(out Outcome) bool { return out.Code == 0 })
-	if first < 0 {
-		return
-	}
-	returns := map[string]bool{}
-	for _, out := range outcomes {
-		returns[out.Topic] = out.Code == 0
-	}
-	left := outage.LeftBehind(img, e.id, returns, e.sourceACLs(ctx, img))
-	outcomes[first].Warnings = slices.Concat(outcomes[first].Warnings, left.Warnings())
-}
-
-// sourceACLs returns the ACLs of the source, or nil if they cannot be compared with those of this cluster.
-func (e *execution) sourceACLs(ctx context.Context, img *meta.Image) map[aclplan.ACL]bool {
-	set := e.link.Settings()
-	usesACLs := len(img.ACLs) > 0 || set.ACLs.Enabled
-	if set.Prefix != "" || !usesACLs {
-		return nil
-	}
-	target, err := e.leader.Connect(logins.Login{Configs: e.login.Configs})
-	if err != nil {
-		return nil
-	}
-	const askMax = 4 * time.Second // it is only for a warning
-	ctx, cancel := context.WithTimeout(ctx, askMax)
-	defer cancel()
-	list, err := target.ACLs(ctx)
-	if err != nil {
-		return nil
-	}
-	return aclplan.ACLSet(list, true)
 }
 
 // lacking refuses a push for the permissions that its user lacks on the other cluster.

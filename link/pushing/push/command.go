@@ -140,9 +140,11 @@ func (r *Runner) Command(ctx context.Context, cmd Command) ([]Outcome, error) {
 	case cmd.Whole != nil && !e.decideWhole(begun, theirs, outcomes):
 		return outcomes, nil
 	case cmd.Whole == nil && cmd.Verb == Failback:
+		there := e.sourceACLs(ctx, img)
+		e.refuseRevoked(img, there, outcomes)
 		e.decideTogether(img, begun, outcomes)
 		e.nameSchemas(ctx, outcomes)
-		e.nameLeftovers(ctx, img, outcomes)
+		e.nameLeftovers(img, there, outcomes)
 	}
 	if cmd.ValidateOnly {
 		return outcomes, nil

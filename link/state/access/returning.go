@@ -2,7 +2,9 @@ package access
 
 import (
 	"slices"
+	"strings"
 
+	"github.com/hawserio/hawser/internal/brief"
 	"github.com/hawserio/hawser/link/state/aclplan"
 )
 
@@ -36,6 +38,39 @@ type Differences struct {
 	Lost, Denied []aclplan.ACL
 	// OnlyOnSource and OnlyOnTarget have the other entries that one Kafka lacks.
 	OnlyOnSource, OnlyOnTarget []aclplan.ACL
+}
+
+// Of returns the entries of Lost and Denied for one topic.
+func (d Differences) Of(topic string) Differences {
+	only := func(list []aclplan.ACL) []aclplan.ACL {
+		return slices.DeleteFunc(slices.Clone(list), func(a aclplan.ACL) bool { return scopeOf(a) != named(Topic, topic) })
+	}
+	return Differences{Lost: only(d.Lost), Denied: only(d.Denied)}
+}
+
+// Widening describes Lost and Denied, or is empty if there are none. live names the cluster that the topics leave.
+func (d Differences) Widening(live string) string {
+	var changes []string
+	if len(d.Lost) > 0 {
+		changes = append(changes, strings.ToUpper(live[:1])+live[1:]+" no longer has "+List(d.Lost)+".")
+	}
+	if len(d.Denied) > 0 {
+		changes = append(changes, "Only "+live+" has "+List(d.Denied)+".")
+	}
+	if len(changes) == 0 {
+		return ""
+	}
+	return "Users would get access on the source that they have lost on " + live + ". " + strings.Join(changes, " ")
+}
+
+// List names the first ACLs of a list, for a sentence of a plan.
+func List(acls []aclplan.ACL) string {
+	const shown = 20
+	var texts []string
+	for _, a := range acls {
+		texts = append(texts, a.String())
+	}
+	return brief.List(texts, shown)
 }
 
 // Revoked returns the ALLOWs that the link has taken from the source, and that the target lacks for a returning name. Each has that name.

@@ -175,6 +175,12 @@ func ReturnedEarly(img *meta.Image, topic kafka.TopicID) bool {
 	return false
 }
 
+// WithoutLocks returns a list of ACLs of a link's other cluster without hawser's locks, fences and undos.
+func WithoutLocks(img *meta.Image, link kafka.TopicID, list []aclplan.ACL) []aclplan.ACL {
+	locks := Locks(img, link)
+	return slices.DeleteFunc(slices.Clone(list), func(a aclplan.ACL) bool { return locks[a] || a.OfUndo() })
+}
+
 // Locks returns the ACLs that the pushes and fences of any link have created on the other cluster of a link, or are about to create.
 func Locks(img *meta.Image, link kafka.TopicID) map[aclplan.ACL]bool {
 	locks := map[aclplan.ACL]bool{}

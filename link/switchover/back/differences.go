@@ -133,7 +133,7 @@ func (s *survey) failbackCommand(topics []string) string {
 func (r *Runner) sides(img *meta.Image, onTarget []aclplan.ACL, returns map[string]*meta.TopicReturn, groups wayback.Groups, principal string) access.Sides {
 	set, target := r.links.Settings().ACLs, stored.TargetOf(img, r.id)
 	topics := slices.Sorted(maps.Keys(returns))
-	s := access.Sides{Target: withoutLocks(img, target.ID, onTarget), Followed: carry.Followed(img, r.id), Copied: footprint.Copied(img, target.ID)}
+	s := access.Sides{Target: stored.WithoutLocks(img, target.ID, onTarget), Followed: carry.Followed(img, r.id), Copied: footprint.Copied(img, target.ID)}
 	s.Select = func(list []aclplan.ACL) []aclplan.ACL {
 		return aclplan.ACLFacts{Source: list, Match: set.Match, OfTopics: set.OfTopics()}.Selected()
 	}
@@ -145,19 +145,6 @@ func (r *Runner) sides(img *meta.Image, onTarget []aclplan.ACL, returns map[stri
 		access.Group: slices.DeleteFunc(groupsOf(groups.OnTarget, topics), func(name string) bool { return slices.Contains(known, name) }),
 	}
 	return s
-}
-
-func withoutLocks(img *meta.Image, link kafka.TopicID, list []aclplan.ACL) []aclplan.ACL {
-	locks := stored.Locks(img, link)
-	return slices.DeleteFunc(slices.Clone(list), func(a aclplan.ACL) bool { return locks[a] || a.OfUndo() })
-}
-
-func listed(acls []aclplan.ACL) string {
-	var texts []string
-	for _, a := range acls {
-		texts = append(texts, a.String())
-	}
-	return brief.List(texts, namesShown)
 }
 
 // undecided returns the topics of the command whose switch no earlier command has asked for.
@@ -191,8 +178,8 @@ func (s *survey) compareACLs(ctx context.Context, groups wayback.Groups) error {
 	if stored.TargetOf(img, s.id) == nil || stored.TargetOf(s.img, s.id) == nil {
 		return errStarting
 	}
-	sides := s.sides(img, withoutLocks(s.img, stored.TargetOf(s.img, s.id).ID, s.onTarget.list), returns, groups, s.principal)
-	sides.Source = withoutLocks(img, s.id, withoutLocks(s.img, s.id, s.onSource.list))
+	sides := s.sides(img, stored.WithoutLocks(s.img, stored.TargetOf(s.img, s.id).ID, s.onTarget.list), returns, groups, s.principal)
+	sides.Source = stored.WithoutLocks(img, s.id, stored.WithoutLocks(s.img, s.id, s.onSource.list))
 	if sides.DependsOnDefault() {
 		var err error
 		if sides.TargetIsClosed, err = carry.IsClosed(ctx, s.target, s.onTarget.list); err != nil {
@@ -201,16 +188,16 @@ func (s *survey) compareACLs(ctx context.Context, groups wayback.Groups) error {
 	}
 	d := sides.Compare()
 	if len(d.OnlyOnTarget) > 0 {
-		s.warn("Only the target has these ACLs, and a failback does not copy them: %s.", listed(d.OnlyOnTarget))
+		s.warn("Only the target has these ACLs, and a failback does not copy them: %s.", access.List(d.OnlyOnTarget))
 	}
 	if len(d.OnlyOnSource) > 0 {
-		s.warn("Only the source has these ACLs, which apply after the failback: %s.", listed(d.OnlyOnSource))
+		s.warn("Only the source has these ACLs, which apply after the failback: %s.", access.List(d.OnlyOnSource))
 	}
 	block := func(why obstacle.Obstacle) {
 		why.Topics = slices.Sorted(maps.Keys(returns))
 		s.plan.Obstacles = append(s.plan.Obstacles, why)
 	}
-	if text := widening(d); text != "" && s.cmd.AcceptDifference {
+	if text := d.Widening("the target"); text != "" && s.cmd.AcceptDifference {
 		s.warn("%s", text)
 	} else if text != "" {
 		block(obstacle.New(obstacle.TopicRefused, "%s Make the same changes on the source.", text).With(obstacle.AcceptDifference))
@@ -220,19 +207,6 @@ func (s *survey) compareACLs(ctx context.Context, groups wayback.Groups) error {
 		block(obstacle.New(obstacle.TopicRefused, "The failback could undo revocations: %v.", err))
 	}
 	return nil
-}
-
-func widening(d access.Differences) (text string) {
-	if len(d.Lost) > 0 {
-		text += " The target no longer has " + listed(d.Lost) + "."
-	}
-	if len(d.Denied) > 0 {
-		text += " Only the target has " + listed(d.Denied) + "."
-	}
-	if text == "" {
-		return ""
-	}
-	return "Users would get access on the source that they have lost on the target." + text
 }
 
 // keepRevocations runs while the target is closed, so it also finds what was revoked since the plan.
