@@ -11,12 +11,13 @@ import (
 	"github.com/hawserio/hawser/meta"
 )
 
-// If the operator gives up a move, its copies on the target lack all later records. Without their locks, they would look like whole topics, and a
-// producer could begin to use one. So the locks stay, as they do when hawser is lost, and a later move can take them over (rule F32).
+// If the operator gives up a move, or leaves a topic out of it, the copy on the target lacks all later records. Without its lock, it would look
+// like a whole topic, and a producer could begin to use it. So the lock stays, as it does when hawser is lost, and a later move can take it over
+// (rule F32).
 
-// KeepLocks notes that for the running pushes of a move. It must succeed before they are canceled.
+// KeepLocks notes that for the running pushes of a move that is given up. It must succeed before they are canceled.
 func KeepLocks(ctx context.Context, b *local.Broker, move *meta.Link) error {
-	if stored.IsPair(move) || stored.IsHidden(move) {
+	if !keepsLocks(move) {
 		return nil
 	}
 	isDue := func(p *meta.Push) bool {
@@ -55,9 +56,19 @@ func KeepLocks(ctx context.Context, b *local.Broker, move *meta.Link) error {
 	return nil
 }
 
+// keepsLocks is false for a pair and for the return of a move, whose targets keep their topics in use. move can be nil.
+func keepsLocks(move *meta.Link) bool {
+	return move != nil && !stored.IsPair(move) && !stored.IsHidden(move)
+}
+
 // leaveLocks makes such pushes forget their locks, so that nothing removes them. A topic that is gone, or that the push has not used, needs none.
 func (r *finisher) leaveLocks(ctx context.Context, target source.Target, jobs []*job) error {
-	jobs = where(jobs, func(j *job) bool { return j.Merged().KeepsLock && len(j.Target.Lock) > 0 && !j.Target.ID.IsZero() })
+	img := r.broker.Metadata.Image()
+	jobs = where(jobs, func(j *job) bool {
+		isLeftOut := img.Topics[j.Topic] == nil && keepsLocks(img.Links[j.Merged().Move])
+		hasLock := len(j.Target.Lock) > 0 && !j.Target.ID.IsZero()
+		return (j.Merged().KeepsLock || isLeftOut) && hasLock
+	})
 	if len(jobs) == 0 {
 		return nil
 	}
