@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/hawserio/hawser/broker"
@@ -371,6 +373,29 @@ func TestCopiesStayClosedAfterTheirMove(t *testing.T) {
 			has(t, w.stranger(1, "config alter --broker 1 --config hawser.anonymous.topics=*"), "credential")
 			w.owner("topic delete orders --force")
 			w.stranger(0, "config alter --broker 1 --config log.retention.ms=100000000")
+		})
+	}
+}
+
+func TestDeletingAStandbyOpensNoCopy(t *testing.T) {
+	for flag, isOpen := range map[string]bool{"": false, " --allow-anonymous other": false, " --allow-anonymous *": true} {
+		t.Run(flag, func(t *testing.T) {
+			w := &twoLinks{t: t, cfg: broker.Config{Dir: t.TempDir(), KeyDir: t.TempDir(), Kafka: ports.Address(t), HTTP: ports.Address(t), NodeID: 1,
+				Settings: map[string]string{"listeners": "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
+					"sasl.jaas.config": plainModule + ` user_app="app-secret";`}}}
+			w.start()
+			_, loginsAt := guardedSource(t, names{topic: "orders", group: "billing"})
+			w.owner("link create prod --protect --yes --source-bootstrap-server " + loginsAt + " " + linkLogin + flag)
+			eventually.Within(t, time.Minute, "orders is mirrored", func() (bool, string) {
+				list := w.owner("mirror list")
+				return strings.Contains(list, "ACTIVE"), list
+			})
+			w.owner("link delete prod --force --with-live-mirrors")
+			has(t, w.owner("topic list"), "orders")
+			err := client(t, w.b).ProduceSync(within(t), &kgo.Record{Topic: "orders"}).FirstErr()
+			if isRefused := errors.Is(err, kerr.TopicAuthorizationFailed); isRefused == isOpen || !isRefused && err != nil {
+				t.Errorf("a producer without a login gets: %v", err)
+			}
 		})
 	}
 }

@@ -162,8 +162,8 @@ func (s *Set) topic(name string) degree {
 	if link := s.img.Links[id]; link != nil {
 		linkName = link.Name
 	}
-	if _, isDeleted := s.deleted[id]; isDeleted { // its deletion may still be running
-		closure = hidden
+	if d, isDeleted := s.deleted[id]; isDeleted { // its deletion may still be running
+		closure, linkName = hidden, d.name
 	}
 	if closure == hidden && s.opened.Opens(linkName, name, meta.IsOwnTopic(name)) {
 		return readable

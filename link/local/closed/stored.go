@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/hawserio/hawser/kafka"
+	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
 )
@@ -14,7 +15,7 @@ import (
 
 const (
 	// deletedEntity has the links that were deleted while their copies were hidden. A key is the ID of a link. Its value is a time in Unix ms,
-	// a blank, and the ID of its source cluster.
+	// the ID of its source cluster, and its name, with blanks between them.
 	deletedEntity = "closed:deleted-links"
 	// sinceEntity has the key sinceKey, with the time in Unix ms at which a release that closes links first ran on this cluster.
 	sinceEntity, sinceKey = "closed:since", "ms"
@@ -23,20 +24,24 @@ const (
 // deletedLink keeps the copies of a link closed after its deletion. Otherwise, the end of a move would hand all its records to anybody.
 type deletedLink struct {
 	cluster string
-	// stoppedMs is set for a link with a target, whose applications do not use this cluster. A topic that has stopped since then was stopped by
-	// the deletion, and is a copy although it accepts writes. It is 0 for other links.
+	name    string // the topics that were opened for this name stay open
+	// stoppedMs is set for a standby and for a link with a target, whose applications do not use this cluster. A topic that has stopped since then
+	// was stopped by the deletion, and is a copy although it accepts writes. It is 0 for other links.
 	stoppedMs int64
 }
 
-func (d deletedLink) String() string { return strconv.FormatInt(d.stoppedMs, 10) + " " + d.cluster }
+func (d deletedLink) String() string {
+	return strconv.FormatInt(d.stoppedMs, 10) + " " + d.cluster + " " + d.name
+}
 
 func deletedLinks(img *meta.Image) map[kafka.TopicID]deletedLink {
 	all := map[kafka.TopicID]deletedLink{}
 	for key, value := range img.Configs[deletedEntity] {
-		ms, cluster, _ := strings.Cut(value, " ")
+		ms, rest, _ := strings.Cut(value, " ")
+		cluster, name, _ := strings.Cut(rest, " ")
 		stoppedMs, _ := strconv.ParseInt(ms, 10, 64) // String has written it
 		if id, err := kafka.ParseTopicID(key); err == nil {
-			all[id] = deletedLink{cluster, stoppedMs}
+			all[id] = deletedLink{cluster, name, stoppedMs}
 		}
 	}
 	return all
@@ -89,8 +94,8 @@ func Deleting(img *meta.Image, link *meta.Link, nowMs int64) []meta.Change {
 	if _, isStored := s.deleted[link.ID]; isStored || s.links[link.ID] != hidden {
 		return nil
 	}
-	own := deletedLink{cluster: link.RemoteClusterID}
-	if stored.TargetName(link) != "" {
+	own := deletedLink{cluster: link.RemoteClusterID, name: link.Name}
+	if stored.TargetName(link) != "" || settings.Protecting(link) {
 		own.stoppedMs = nowMs
 	}
 	next, hasTopics := map[string]string{link.ID.String(): own.String()}, s.deletedWithTopics()
