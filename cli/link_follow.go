@@ -16,7 +16,7 @@ func (a *app) linkFollow() *cobra.Command {
 	var rq api.FollowRequest
 	var dryRun, yes bool
 	cmd := &cobra.Command{Use: "follow <link>", Short: "Delete what the source has lost or deleted, without waiting", Args: exactArgs("<link>"),
-		Long: "Delete the records, topics and ACLs that a protecting link keeps although its source has lost or deleted them.\n" +
+		Long: "Delete the records, topics and ACLs that a link keeps although its source has lost or deleted them.\n" +
 			"This can delete their last copy, so the command deletes only what you name, and asks first. Without a name, it lists what the link keeps.\n" +
 			"To restore that instead, run 'hawser link repair'.",
 		Example: "  hawser link follow prod --dry-run\n  hawser link follow prod --topics customers --yes"}

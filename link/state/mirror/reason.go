@@ -93,9 +93,9 @@ var reasons = []Explained{
 	{NonMonotonicLogAppendEpoch, "A fetched batch has a lower leader epoch than the one before it.",
 		"Check the source log. Then fail over the mirror topic, or create it again."},
 	{UnexpectedTruncation,
-		"The source log is shorter than the mirror topic or has different records, and no leader change explains this. Or a protecting link " +
-			"cannot save the lost records.",
-		"Find out which records the source lost. Then fail over the mirror topic, or create it again. For a protecting link, see 'hawser link status'."},
+		"The source log is shorter than the mirror topic or has different records, and no leader change explains this. Or the link cannot " +
+			"save the lost records.",
+		"See 'hawser link status', and find out which records the source lost. Then fail over the mirror topic, or create it again."},
 	{UnsupportedMessageFormat, "The source log has records in message format v0 or v1. They have no offsets, epochs and CRC that can be copied.", "Wait until the source has rewritten or deleted this data, then create the mirror topic again. To keep the current copy, fail " +
 		"over the mirror topic."},
 	{IllegalState, "The stored state of the mirror topic is inconsistent.", "Report this error with the broker log. To use the copy as a regular topic, " +
