@@ -15,14 +15,14 @@ import (
 	"github.com/hawserio/hawser/internal/tier"
 )
 
-// heldReversal is a drill of the previous release, which the test holds after the failover by cutting the lines to the Kafkas.
+// heldReversal is a drill of the previous release, which the test holds by cutting the lines to the Kafkas.
 type heldReversal struct{ *heldMove }
 
 // TestLives_UpgradeInEachStageOfAReversal wants this version to continue at the seam, to free records beside it, and to end the drill.
 func TestLives_UpgradeInEachStageOfAReversal(t *testing.T) {
 	tier.Nightly(t, "builds a released version")
 	t.Parallel()
-	for _, stage := range []string{"switched", "replaced", "protected"} {
+	for _, stage := range []string{"fenced", "switched", "replaced", "protected"} {
 		t.Run(stage, func(t *testing.T) {
 			upgradeFrom(t, previousRelease, func(t *testing.T, old string, h *Hawser) upgraded {
 				r := startTwoKafkas(t).beginPair(t, old, h)
@@ -33,27 +33,64 @@ func TestLives_UpgradeInEachStageOfAReversal(t *testing.T) {
 	}
 }
 
+// pairOffset is where the group of the topic is when the link is created.
+const pairOffset = 2
+
 func (k *twoKafkas) beginPair(t *testing.T, release string, h *Hawser) heldReversal {
 	m := k.newTopic(t, release, h)
+	commit(t, m.from.client, m.topic, m.topic, pairOffset)
 	m.run("link create prod --protect --yes --config promote.quiet.ms=300,consumer.offset.sync.ms=1000" + m.connections())
-	m.releasedSays("link status prod", "PROTECTED. "+m.from.Bootstrap()+" is live")
-	return heldReversal{m}
+	r := heldReversal{m}
+	r.releaseProtects(m.from)
+	return r
+}
+
+// releaseProtects looks at the beginning of the status, because NOT PROTECTED has the same words.
+func (r heldReversal) releaseProtects(live heldKafka) {
+	eventually.Within(r.t, pushPatience, "the release protects the link", func() (bool, string) {
+		status, _ := r.released("link status prod").CombinedOutput() // the exit code is a part of the answer
+		return strings.HasPrefix(string(status), "PROTECTED. "+live.Bootstrap()+" is live"), string(status)
+	})
 }
 
 func (r heldReversal) holdIn(stage string) {
 	r.delayLines(150 * time.Millisecond)
 	r.run("link failover prod --yes --no-wait")
+	if stage == "fenced" {
+		r.holdFenced()
+		return
+	}
 	eventually.Within(r.t, pushPatience, "the standby is live", func() (bool, string) { return r.isWritable(r.to), "" })
 	switch stage {
 	case "replaced":
 		r.releasedSays("mirror list --link prod", "ACTIVE")
 	case "protected":
-		r.releasedSays("link status prod", "PROTECTED. "+r.to.Bootstrap()+" is live")
+		r.releaseProtects(r.to)
 	}
 	r.from.line.Refuse()
 	r.to.line.Refuse()
 	status, _ := r.released("link status prod").CombinedOutput() // the exit code is a part of the answer
 	r.t.Logf("The release is held with the status %s", status)
+	r.useStandby()
+}
+
+// holdFenced holds the drill while neither Kafka accepts writes. If the upgrade outlasts the longest pause, the drill is given up, and begins again.
+func (r heldReversal) holdFenced() {
+	eventually.Within(r.t, pushPatience, "the live Kafka is fenced", func() (bool, string) { return !r.isWritable(r.from), "" })
+	r.from.line.Refuse()
+	r.to.line.Refuse()
+	r.finishes = func() {
+		eventually.Within(r.t, pushPatience, "a Kafka accepts writes", func() (bool, string) { return r.isWritable(r.from) || r.isWritable(r.to), "" })
+		if r.isWritable(r.from) {
+			r.awaitLive(r.from)
+			r.h.says(0, "link failover prod --yes")
+		}
+		r.awaitLive(r.to)
+		r.useStandby()
+	}
+}
+
+func (r heldReversal) useStandby() {
 	produce(r.t, r.to.client, texts(r.topic, "new", 0, 2)...)
 	commit(r.t, r.to.client, r.topic, r.topic, 1) // before the seam
 }
@@ -62,6 +99,9 @@ func (r heldReversal) check() { r.allowLines("prod") }
 
 func (r heldReversal) finish() {
 	t, limit := r.t, "200000"
+	if r.finishes != nil {
+		r.finishes()
+	}
 	r.awaitLive(r.to)
 	_, err := kadm.NewClient(Client(t, r.h.Kafka)).AlterBrokerConfigs(testContext(t), []kadm.AlterConfig{{Name: "hawser.buffer.bytes", Value: &limit}})
 	fatal(t, err)
