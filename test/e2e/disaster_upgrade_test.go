@@ -104,7 +104,8 @@ func (d *heldDisaster) check() {
 	d.delayLines(0)
 	d.to.line.Allow()
 	d.h.waitSays("link list", "prod")
-	if d.upgraded++; d.upgraded == d.failsOverAfter {
+	d.upgraded++
+	if d.upgraded == d.failsOverAfter {
 		d.failOver()
 	}
 }

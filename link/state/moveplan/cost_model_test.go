@@ -66,8 +66,11 @@ func TestTheCostModelAgreesWithTheBenchmarks(t *testing.T) {
 			t.Errorf("%s takes %.2f s on %d cores, but is estimated at %v on one. Correct pushplan/cost.go", name, c.seconds, cores, c.estimate)
 		}
 	}
-	// In one partition, a marker waits for the record before it, so the second core does not help.
-	commit, rate := pushplan.RunWork.Plus(1, pushplan.MarkerWork).Time(), measured(t, "TestStandbyCommits", "hawser", 0)
+	// In one partition, a marker waits for the record before it, so the second core does not help. That table can come from another machine than
+	// the model, so the plain program's rate converts it.
+	const plainOnModelMachine = 2780
+	commit := pushplan.RunWork.Plus(1, pushplan.MarkerWork).Time()
+	rate := measured(t, "TestStandbyCommits", "hawser", 0) * plainOnModelMachine / measured(t, "TestStandbyCommits", "plain program", 0)
 	if ratio := commit.Seconds() * rate; ratio > tolerance || ratio < 1/tolerance {
 		t.Errorf("a partition takes %.0f commits a second, but one is estimated at %v. Correct pushplan/cost.go", rate, commit)
 	}
