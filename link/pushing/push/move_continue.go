@@ -94,7 +94,8 @@ func describeFound(ctx context.Context, target source.Target, list []*foundTopic
 	all, err := target.Describe(ctx, namesOfFound(list))
 	return slices.DeleteFunc(list, func(t *foundTopic) bool {
 		t.there = all[t.rec.Target.Name]
-		return t.there.Configs == nil || t.there.ID.IsZero() || t.isKnown() && !t.old.Merged().Continued
+		isOwn := t.isKnown() && !t.old.Merged().Continued && !t.old.Merged().KeepsLock
+		return t.there.Configs == nil || t.there.ID.IsZero() || isOwn
 	}), err
 }
 
