@@ -179,6 +179,10 @@ func (r *repairRun) endMassDeletion(ctx context.Context) error {
 func (r *repairRun) restoreTopics(ctx context.Context, debts []*debt) {
 	deleted := slices.DeleteFunc(slices.Clone(debts), func(d *debt) bool { return d.kind != deletedTopic || d.Err != nil })
 	leaders.AtOnce(r.Broker, len(deleted), partitionsAtOnce, func(i int) { deleted[i].Err = r.restoreTopic(ctx, deleted[i]) })
+	if slices.ContainsFunc(deleted, (*debt).restartsOffsets) {
+		r.warn("A restored topic begins at offset 0. So a job that stores its own offsets, as Flink and Spark do, can skip records. " +
+			"Start it from a timestamp.")
+	}
 	for _, d := range debts {
 		if d.into == nil {
 			continue
@@ -198,6 +202,9 @@ func (r *repairRun) restoreTopics(ctx context.Context, debts []*debt) {
 		}
 	}
 }
+
+// restartsOffsets is false for a topic that hawser brings back on this cluster, and for a refill, whose topic still exists.
+func (d *debt) restartsOffsets() bool { return d.Err == nil && d.OnSource && !d.emptied() }
 
 func (r *repairRun) restoreTopic(ctx context.Context, d *debt) error {
 	if nowMs := r.Broker.Now().UnixMilli(); d.aside.SinceMs != 0 && !r.ValidateOnly { // it must not expire meanwhile
