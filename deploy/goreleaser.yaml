@@ -10,7 +10,7 @@ checksum:
 builds:
   - id: hawser
     main: ./cmd/hawser
-    flags: [-trimpath, -gcflags=all=-dwarf=false]
+    flags: [-trimpath]
     ldflags: ["-s -w -X main.version={{ .Env.VERSION }}"]
     mod_timestamp: "{{ .Env.SOURCE_DATE_EPOCH }}"
     targets:
@@ -24,7 +24,7 @@ builds:
     dir: operator
     main: ./cmd/hawser-operator
     binary: hawser-operator
-    flags: [-trimpath, -gcflags=all=-dwarf=false]
+    flags: [-trimpath]
     ldflags: [-s -w]
     targets:
       - linux_amd64
@@ -35,7 +35,7 @@ builds:
     dir: terraform
     main: ./cmd/terraform-provider-hawser
     binary: "terraform-provider-hawser_v{{ .Version }}"
-    flags: [-trimpath, -gcflags=all=-dwarf=false]
+    flags: [-trimpath]
     ldflags: ["-s -w -X main.version={{ .Version }}"]
     mod_timestamp: "{{ .Env.SOURCE_DATE_EPOCH }}"
     targets:
