@@ -65,7 +65,7 @@ func failed(diags *diag.Diagnostics, doing string, err error) {
 	case errors.As(err, &gone):
 		text = fmt.Sprintf("There is no answer from %s: %v. Check that the broker is running, and the url of the provider.", gone.URL, gone.Err)
 	case errors.As(err, &refused) && (refused.Status == 401 || refused.Status == 403):
-		text += fmt.Sprintf(" Set user and password in the provider block, or %s and %s.", envUser, envPassword)
+		text += fmt.Sprintf(" Set token in the provider block, or %s. For a user, set user and password, or %s and %s.", envToken, envUser, envPassword)
 	}
 	if !strings.HasSuffix(text, ".") {
 		text += "."
