@@ -354,8 +354,9 @@ func TestTheCheckWarnsOfTheTokenAfterAnUpgrade(t *testing.T) {
 // The copies of a move stay on hawser after the link is deleted, and no application uses them there.
 func TestCopiesStayClosedAfterTheirMove(t *testing.T) {
 	for name, end := range map[string][]string{
-		"finished": {"mirror promote orders --link move --wait", "link delete move --force"},
-		"given up": {"link delete move --force --with-live-mirrors"},
+		"finished":  {"mirror promote orders --link move --wait", "link delete move --force"},
+		"given up":  {"link delete move --force --with-live-mirrors"},
+		"no target": {"link update move --remove target.link", "link delete move --force --with-live-mirrors"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := &twoLinks{t: t, cfg: broker.Config{Dir: t.TempDir(), KeyDir: t.TempDir(), Kafka: ports.Address(t), HTTP: ports.Address(t), NodeID: 1}}

@@ -1,6 +1,7 @@
 package closed
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
+	"github.com/hawserio/hawser/rest/api"
 )
 
 // This file has the two facts that the records of links cannot tell. Both are entries of meta.Image.Configs, which brokers of every release
@@ -25,7 +27,7 @@ const (
 type deletedLink struct {
 	cluster string
 	name    string // the topics that were opened for this name stay open
-	// stoppedMs is set for a standby and for a link with a target, whose applications do not use this cluster. A topic that has stopped since then
+	// stoppedMs is set for a standby and for a migration, whose applications do not use its mirror topics. A topic that has stopped since then
 	// was stopped by the deletion, and is a copy although it accepts writes. It is 0 for other links.
 	stoppedMs int64
 }
@@ -95,7 +97,8 @@ func Deleting(img *meta.Image, link *meta.Link, nowMs int64) []meta.Change {
 		return nil
 	}
 	own := deletedLink{cluster: link.RemoteClusterID, name: link.Name}
-	if stored.TargetName(link) != "" || settings.Protecting(link) {
+	isStandbyOrMigration := settings.Protecting(link) || slices.Contains([]string{api.PurposeStandby, api.PurposeMigration}, settings.PurposeOf(link).Name)
+	if isStandbyOrMigration {
 		own.stoppedMs = nowMs
 	}
 	next, hasTopics := map[string]string{link.ID.String(): own.String()}, s.deletedWithTopics()
