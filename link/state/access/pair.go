@@ -330,6 +330,7 @@ func (c Copies) Differences() (notes []aclplan.AccessNote) {
 		}
 	}
 	add("source", "live Kafka", onLive)
+	notes = append(notes, d.lockedOut(onStandby)...)
 	add("standby", "standby", onStandby)
 	notes = slices.Concat(notes, d.exceptionNotes(), d.userNotes())
 	if !isComplete {
@@ -338,4 +339,23 @@ func (c Copies) Differences() (notes []aclplan.AccessNote) {
 				"an ACL that the live Kafka has revoked.", OwnersMax)})
 	}
 	return notes
+}
+
+// lockedOut takes those DENYs out of the standby's own entries that keep a producer of the live Kafka from a topic, as the lock of an earlier move
+// does. A failover leaves them, so neither Kafka would accept that producer.
+func (d *decision) lockedOut(own entries) []aclplan.AccessNote {
+	var denies []aclplan.ACL
+	for _, a := range own.list() {
+		isStopped := func(allow aclplan.ACL) bool { return allow.LetsWrite(a.Resource) && limitsAllow(a, allow) }
+		if a.IsWriteLock(a.Resource) && slices.ContainsFunc(d.Source, isStopped) {
+			denies = append(denies, a)
+			delete(own, a)
+		}
+	}
+	if len(denies) == 0 {
+		return nil
+	}
+	return []aclplan.AccessNote{{Code: CodeDiffers, Subject: "producers", IsError: true,
+		Fix:  "delete them on the standby, which hawser then locks itself, or acknowledge this",
+		Text: fmt.Sprintf("The standby has these ACLs of its own, so producers of the live Kafka could not write there after a failover: %s.", listed(denies))}}
 }

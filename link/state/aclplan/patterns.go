@@ -137,6 +137,6 @@ func Covering(list []ACL, topic string) []ACL {
 func Beyond(patterns, lock []ACL, topic string) []ACL {
 	patterns = Covering(patterns, topic)
 	return slices.DeleteFunc(lock, func(a ACL) bool {
-		return a.isWriteLock(topic) && slices.ContainsFunc(patterns, func(wide ACL) bool { return wide.Principal == a.Principal })
+		return a.IsWriteLock(topic) && slices.ContainsFunc(patterns, func(wide ACL) bool { return wide.Principal == a.Principal })
 	})
 }

@@ -57,7 +57,7 @@ func ShapedLikeLocks(existing []ACL, undo string, claimed map[string][]ACL) map[
 		}
 		for _, a := range list {
 			frees := slices.ContainsFunc(authors, func(author string) bool { return author == everybody || a.Shuts(author) })
-			if slices.Contains(has, a) && !frees && a.isWriteLock(topic) {
+			if slices.Contains(has, a) && !frees && a.IsWriteLock(topic) {
 				shaped[a] = true
 			}
 		}
@@ -80,8 +80,8 @@ func isLocked(existing []ACL, topic string) bool {
 	return len(list) <= 1 && !slices.Contains(list, everybody)
 }
 
-// isWriteLock reports whether Lock or Fence can have made a DENY. Their ALLOW for an open topic does not count: that is also how an owner keeps a
+// IsWriteLock reports whether Lock or Fence can have made a DENY. Their ALLOW for an open topic does not count: that is also how an owner keeps a
 // topic private, and its removal could open the topic to everybody.
-func (a ACL) isWriteLock(topic string) bool {
+func (a ACL) IsWriteLock(topic string) bool {
 	return a.Resource == topic && a.PatternType == aclLiteral && a.Host == aclEvery && a.Permission == aclDeny && a.Operation == aclWrite
 }
