@@ -11,6 +11,7 @@ import (
 	"github.com/hawserio/hawser/event"
 	"github.com/hawserio/hawser/link/mirroring/connection"
 	"github.com/hawserio/hawser/link/mirroring/create"
+	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/protocol"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -78,6 +79,9 @@ func (ls *Links) AlterConfigs(ctx context.Context, name string, changes []AlterC
 	}
 	var declared []string
 	if stored.TargetName(next) != stored.TargetName(rec) {
+		if err := push.KeepLocks(ctx, ls.broker, rec); err != nil {
+			return failure.OfBroker("store that the incomplete copies stay locked", err)
+		}
 		declared = ls.declaredTopics(ctx, img, next)
 	}
 	forgetsPreset := settings.HasPreset(rec) && !settings.HasPreset(next)

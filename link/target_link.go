@@ -13,7 +13,6 @@ import (
 	"github.com/hawserio/hawser/kafka"
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/leaders"
-	"github.com/hawserio/hawser/link/pushing/push"
 	"github.com/hawserio/hawser/link/remote/errcode"
 	"github.com/hawserio/hawser/link/remote/failure"
 	"github.com/hawserio/hawser/link/remote/settings"
@@ -326,9 +325,6 @@ const unlockMax = 20 * time.Second
 // leaveTarget ends the pushes of a move. A forced deletion first removes the target, so that its failovers complete none of them.
 func (d deletion) leaveTarget(ctx context.Context, force bool) error {
 	if force && stored.TargetName(d.link) != "" {
-		if err := push.KeepLocks(ctx, d.ls.broker, d.link); err != nil {
-			return failure.OfBroker("store that the incomplete copies stay locked", err)
-		}
 		if err := d.ls.AlterConfigs(ctx, d.link.Name, []AlterConfig{{Name: config.TargetLink}}, false); err != nil {
 			return err
 		}

@@ -129,8 +129,10 @@ type PushDetails struct {
 	Marked bool `json:"marked,omitempty"`
 	// Discards says that the operator has asked to delete its incomplete copy on the target.
 	Discards bool `json:"discards,omitempty"`
-	// KeepsLock says that the operator has given up the move, so that the incomplete copy stays locked when the push has ended. It needs Level.
-	KeepsLock bool `json:"keeps_lock,omitempty"`
+	// KeepsLock says that the move has lost its target, so that the incomplete copy stays locked when the push has ended. LeftLock then has those
+	// ACLs, for the next push. Both need Level.
+	KeepsLock bool  `json:"keeps_lock,omitempty"`
+	LeftLock  []ACL `json:"left_lock,omitempty"`
 	// Declared says that the owner of a move's target has created the topic. It keeps its own configs, and hawser never deletes it (rule F28).
 	Declared bool `json:"declared,omitempty"`
 	// Continued says that the topic had the records of the source already. It gets no fillers, and keeps its records and configs (rule F31).

@@ -323,7 +323,7 @@ func (e *execution) draft(img *meta.Image, topic *meta.Topic, old *meta.Push) (*
 	}
 	rec.Attempt, rec.Target.Created, rec.Target.Deleted = old.Attempt, old.Target.Created, old.Target.Deleted
 	if !rec.Failback {
-		rec.Target.ID = old.Target.ID
+		rec.Target.ID, rec.Target.Lock = old.Target.ID, old.Merged().LeftLock
 	}
 	a.continueAfter(old)
 	return a, nil

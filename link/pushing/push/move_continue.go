@@ -94,8 +94,7 @@ func describeFound(ctx context.Context, target source.Target, list []*foundTopic
 	all, err := target.Describe(ctx, namesOfFound(list))
 	return slices.DeleteFunc(list, func(t *foundTopic) bool {
 		t.there = all[t.rec.Target.Name]
-		isOwn := t.isKnown() && !t.old.Merged().Continued && !t.old.Merged().KeepsLock
-		return t.there.Configs == nil || t.there.ID.IsZero() || isOwn
+		return t.there.Configs == nil || t.there.ID.IsZero() || t.isKnown() && !t.old.Merged().Continued
 	}), err
 }
 

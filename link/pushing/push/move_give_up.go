@@ -6,18 +6,16 @@ import (
 
 	"github.com/hawserio/hawser/link/local"
 	"github.com/hawserio/hawser/link/local/outage"
-	"github.com/hawserio/hawser/link/remote/settings"
 	"github.com/hawserio/hawser/link/remote/source"
 	"github.com/hawserio/hawser/link/state/stored"
 	"github.com/hawserio/hawser/meta"
-	"github.com/hawserio/hawser/rest/api"
 )
 
 // If the operator gives up a move, removes its target, or leaves a topic out of it, the copy on the target lacks all later records. Without its
-// lock, it would look like a whole topic, and a producer could begin to use it. So the lock stays, as it does when hawser is lost, and a later move
-// can take it over (rule F32).
+// lock, it would look like a whole topic, and a producer could begin to use it. So the lock stays, as it does when hawser is lost. The next push of
+// the same topic inherits it, and a later move can take it over (rule F32).
 
-// KeepLocks notes that for the running pushes of a move that is given up. It must succeed before they are canceled.
+// KeepLocks notes that for the running pushes of a move that loses its target. It must succeed before they are canceled.
 func KeepLocks(ctx context.Context, b *local.Broker, move *meta.Link) error {
 	if !keepsLocks(move) {
 		return nil
@@ -58,18 +56,18 @@ func KeepLocks(ctx context.Context, b *local.Broker, move *meta.Link) error {
 	return nil
 }
 
-// keepsLocks is false for a pair, also without its target, and for the return of a move. Those targets keep their topics in use. move can be nil.
+// keepsLocks is false for a pair and for the return of a move, whose targets keep their topics in use. move can be nil.
 func keepsLocks(move *meta.Link) bool {
-	return move != nil && settings.PurposeOf(move).Name != api.PurposeStandby && !stored.IsHidden(move)
+	return move != nil && !stored.IsPair(move) && !stored.IsHidden(move)
 }
 
 // leaveLocks makes such pushes forget their locks, so that nothing removes them. A topic that is gone, or that the push has not used, needs none.
 func (r *finisher) leaveLocks(ctx context.Context, target source.Target, jobs []*job) error {
 	img := r.broker.Metadata.Image()
 	jobs = where(jobs, func(j *job) bool {
-		hasLeft := stored.HasLostMove(img, j.Push) && keepsLocks(img.Links[j.Merged().Move])
+		isLeftOut := img.Topics[j.Topic] == nil && keepsLocks(img.Links[j.Merged().Move])
 		hasLock := len(j.Target.Lock) > 0 && !j.Target.ID.IsZero()
-		return (j.Merged().KeepsLock || hasLeft) && hasLock
+		return (j.Merged().KeepsLock || isLeftOut) && hasLock
 	})
 	if len(jobs) == 0 {
 		return nil
@@ -79,13 +77,10 @@ func (r *finisher) leaveLocks(ctx context.Context, target source.Target, jobs []
 		return err
 	}
 	jobs = slices.DeleteFunc(jobs, func(j *job) bool { return found[j.Target.Name].ID != j.Target.ID })
-	// A topic that is still mirrored can get another push, which must know that the lock is there.
-	isMirrored := func(j *job) bool { return img.Topics[j.Topic] != nil }
-	mayNote := slices.ContainsFunc(jobs, isMirrored) && r.broker.Metadata.RequireUpgraded(ctx) == nil
 	return r.amend(ctx, jobs, func(_ *job, rec *meta.Push) {
-		rec.Target.Lock = nil
-		if mayNote {
-			rec.ChangeMerge(func(m *meta.PushDetails) { m.KeepsLock = true })
+		if rec.Merged().KeepsLock {
+			rec.ChangeMerge(func(m *meta.PushDetails) { m.LeftLock = rec.Target.Lock })
 		}
+		rec.Target.Lock = nil
 	})
 }
