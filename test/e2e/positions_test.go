@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -16,7 +17,8 @@ import (
 )
 
 // Each client commits leader epochs in its own way. Both topics go through a leader change, and one then through a power cut that keeps the
-// commits. After a promotion, each group must get exactly the records that it has not read.
+// commits. After a promotion, each group must get exactly the records that it has not read. Only a commit with a fixed epoch does not show
+// what was read, so that group may get the records after its epoch again.
 func TestPositions_ClientsAfterAPowerCut(t *testing.T) {
 	tier.Nightly(t, "the life simulator has the three kinds of commits")
 	t.Parallel()
@@ -34,13 +36,18 @@ func TestPositions_ClientsAfterAPowerCut(t *testing.T) {
 		}
 		return keys
 	}
+	inDoubt := map[string]bool{}
 	consume := func(bootstrap string, want map[string]bool) {
 		for name, c := range clients {
+			allowed := maps.Clone(want)
+			if name == "sarama-fixed" {
+				maps.Copy(allowed, inDoubt)
+			}
 			for _, topic := range topics {
 				m := c.join(t, bootstrap, topic, name+"-"+topic)
 				sawAll(t, want, m)
 				m.stop()
-				readOnce(t, want, m)
+				readOnce(t, allowed, m)
 			}
 		}
 	}
@@ -79,7 +86,7 @@ func TestPositions_ClientsAfterAPowerCut(t *testing.T) {
 	k.Kill(t, 1)
 	fatal(t, os.Truncate(segment, flushed.Size()))
 	k.Start(t, 1)
-	want = send(k.Bootstrap(), "new", 3*n)
+	inDoubt, want = want, send(k.Bootstrap(), "new", 3*n)
 	mirrored("calm", 6*n)
 	mirrored("cut", 5*n)
 	h.says(0, "mirror promote calm cut --link prod --wait", "so they can get some twice")
