@@ -101,6 +101,7 @@ func (b *halfWayBack) finish() {
 	b.wantWritable(b.onOld, "orders", true)
 	b.writeOrder(b.onOld)
 	h.waitSays("link status back", "Next: hawser link delete back")
+	h.says(0, "link unfence back orders --wait") // the fence of the promotion would outlive its link
 	h.says(0, "link delete back")
 	h.says(0, "topic delete orders --force")
 
