@@ -14,7 +14,8 @@ type Reader struct {
 	kafka.TopicPartition
 }
 
-// Reading has the numbers of the records that a reader has got since the switch, in each twin. It is empty without a lost log end.
+// Reading has the numbers of the records that a reader has got since the switch, in each twin. It is empty unless the reader has gone back,
+// or its partition has lost a log end.
 type Reading struct {
 	Alone, Switched []int
 	Skipped         []int // it has got them only on Kafka alone
@@ -35,8 +36,15 @@ func (r *Reading) add(alone, switched, earlier []int) {
 	}
 }
 
+// onlyRepeats reports whether the switch has given a reader some of its earlier records again, before those that it gets on Kafka alone.
+func onlyRepeats(alone, switched, earlier []int) bool {
+	extra := len(switched) - len(alone)
+	isNew := func(number int) bool { return !slices.Contains(earlier, number) }
+	return extra > 0 && slices.Equal(switched[extra:], alone) && !slices.ContainsFunc(switched[:extra], isNew)
+}
+
 // Compare returns each difference between what the applications have seen on Kafka alone, and with a switch. It also returns all readers after
-// the switch, and leaves it to the caller to judge those that a lost log end concerns.
+// the switch, and leaves it to the caller to judge those that a lost log end concerns, or that have gone back.
 func Compare(s Script, alone, switched Seen) (problems []string, readings map[Reader]Reading) {
 	records, earlier := map[int]Record{}, map[Reader][]int{}
 	for i, one := range s.steps {
@@ -57,7 +65,7 @@ func Compare(s Script, alone, switched Seen) (problems []string, readings map[Re
 		reader, moved := Reader{one.group, one.tp}, one.verb == consume && readings != nil
 		reading := readings[reader]
 		switch {
-		case moved && alone.lost[i] && !slices.Contains(b, unknown):
+		case moved && alone.lost[i] && !slices.Contains(b, unknown), moved && onlyRepeats(a, b, earlier[reader]):
 			reading.add(a, b, earlier[reader])
 		case !slices.Equal(a, b):
 			differ("the reader gets", a, b)
