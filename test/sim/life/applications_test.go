@@ -55,7 +55,12 @@ func shopVerbs(w *world) {
 	})
 	w.act("shop obey", func(args []string) { s.obey(w.number(args, 0)) })
 	w.act("shop fail-back", func([]string) {
-		if _, ok := s.run("hawser link failback prod --yes"); !ok {
+		shown, ok := s.run("hawser link failback prod --yes")
+		if strings.Contains(shown, "run 'hawser link repair prod' first") { // a table has values that only Kafka has
+			s.typeLine("hawser link repair prod")
+			_, ok = s.run("hawser link failback prod --yes")
+		}
+		if !ok {
 			s.fail("the failback has failed")
 		}
 	})
