@@ -224,11 +224,12 @@ func (r *trips) failBack() {
 		p.Allow()
 	}
 	commits := r.settle(r.h.Kafka)
+	// The ledgers count without the unmirrored records, so the failback must not wait for the repair of the changelogs.
 	eventually.Within(r.t, appPatience, "the failback has no obstacle", func() (bool, string) {
-		out, code := r.h.CLI("link", "failback", "dr", "--dry-run")
+		out, code := r.h.CLI("link", "failback", "dr", "--accept-difference", "--dry-run")
 		return code == 0, out
 	})
-	r.h.says(0, "link failback dr --yes", "at the same offsets")
+	r.h.says(0, "link failback dr --accept-difference --yes", "at the same offsets")
 	r.h.sendsClients("dr", "SOURCE")
 	r.arrive(r.k.Bootstrap(), time.Now())
 	r.countRepeats(r.uncommitted(r.k.Bootstrap(), commits), commitRecords)
