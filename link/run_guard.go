@@ -150,7 +150,7 @@ func (l guardedLink) LackedGroups(ctx context.Context) ([]string, error) {
 func (l guardedLink) DropLacked(ctx context.Context) error { return l.tasks.DropLacked(ctx) }
 
 func (l guardedLink) MirrorAgain(ctx context.Context, name string, was *meta.Mirror) {
-	spec := MirrorSpec{SourceTopic: was.SourceTopic, MirrorTopic: name, Configs: was.Overrides, Auto: true}
+	spec := MirrorSpec{SourceTopic: was.SourceTopic, MirrorTopic: name, Configs: was.Overrides, Auto: true, Succeeds: was.SourceTopicID}
 	if nowMs := l.ls.env.Now().UnixMilli(); loss.ShortLived(was.AppearedMs, nowMs) {
 		spec.AppearedMs = nowMs
 	}

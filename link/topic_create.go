@@ -31,7 +31,8 @@ func (l creatingLink) Widen(ctx context.Context, id kafka.TopicID, partitions in
 }
 
 func (l creatingLink) CreateMirror(ctx context.Context, source string) error {
-	spec := MirrorSpec{SourceTopic: source, MirrorTopic: l.remote.Settings().Prefix + source, Auto: true, AppearedMs: l.tasks.AppearedMs(source)}
+	spec := MirrorSpec{SourceTopic: source, MirrorTopic: l.remote.Settings().Prefix + source, Auto: true, AppearedMs: l.tasks.AppearedMs(source),
+		HasAppeared: l.tasks.HasAppeared(source)}
 	c, err := l.ls.creationOf(l.name)
 	if err == nil {
 		_, err = c.Create(ctx, spec) // Links.CreateMirror also describes the topic, and that looks at all others

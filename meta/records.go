@@ -345,7 +345,8 @@ type Mirror struct {
 	StartSpec     string        `json:"start_spec"` // mirror.start.offset.spec when it was made
 	// AppearedMs is a Unix time in ms at which the source did not have the topic yet, or 0 if the link knows none.
 	AppearedMs int64 `json:"appeared_ms,omitempty"`
-	// SawFirstEpoch says that no partition of the source had left its first leader epoch when the mirror topic was created. It needs Level.
+	// SawFirstEpoch says that no partition of the source had left its first leader epoch when the mirror topic was created, or that the
+	// source topic is younger than the link. It needs Level.
 	SawFirstEpoch bool `json:"saw_first_epoch,omitempty"`
 	// Ancestors are the topics, beside the source, whose history this one's is: what the source was copied from when the mirror was made, and
 	// what this one followed before. Each may be restored from this one, as from any mirror (rule T10). At most AncestorsMax.

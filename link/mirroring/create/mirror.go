@@ -73,6 +73,8 @@ type MirrorSpec struct {
 	Configs           map[string]string // overrides
 	Auto              bool              // asked for by the auto-create task
 	AppearedMs        int64             // as in meta.Mirror
+	HasAppeared       bool              // the link has listed the source's topics without this one
+	Succeeds          kafka.TopicID     // the source topic that had the name before, if that was mirrored
 	ValidateOnly      bool              // ask the source and check everything, make nothing
 }
 

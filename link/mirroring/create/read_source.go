@@ -87,7 +87,8 @@ func (c *Mirrors) ReadSource(ctx context.Context, set settings.Settings, spec Mi
 		Topic: id, Link: c.ID, SourceTopic: topic.Name, SourceTopicID: topic.ID, State: mirror.Active.String(), StateMs: now,
 		StartSpec: set.StartSpec, Overrides: maps.Clone(spec.Configs), Ancestors: c.ancestors(ctx, topic.Name, topic.ID), AppearedMs: spec.AppearedMs,
 	}
-	made.Mirror.SawFirstEpoch = topic.IsYoung
+	isRecreated := !spec.Succeeds.IsZero() && spec.Succeeds != topic.ID
+	made.Mirror.SawFirstEpoch = topic.IsYoung || spec.HasAppeared || isRecreated
 	if configplan.Compacts(made.Topic.Configs["cleanup.policy"]) {
 		made.Mirror.CaughtUpMs = now // the mirror topic misses later deletions if it does not fetch for too long (rule T3)
 	}

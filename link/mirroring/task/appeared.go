@@ -52,6 +52,9 @@ func (t *Tasks) IsNew(source string) bool {
 	return t.broker.Now().Sub(t.appeared.lacked(source)) < newFor
 }
 
+// HasAppeared reports whether the source has created a topic while this broker was watching.
+func (t *Tasks) HasAppeared(source string) bool { return !t.appeared.lacked(source).IsZero() }
+
 // AppearedMs returns meta.Mirror.AppearedMs for a new mirror topic. The successor of an old topic is old too, as after a repair.
 func (t *Tasks) AppearedMs(source string) int64 {
 	img, lacked := t.broker.Metadata.Image(), t.appeared.lacked(source)

@@ -46,7 +46,7 @@ type Log struct {
 	Epochs []Epoch // rising
 	// MirroredMs is the Unix time in ms at which the mirror topic was created.
 	MirroredMs int64
-	// SawFirstEpoch says that epoch 0 had not ended by then. Without it, only the timestamps of producers can tell.
+	// SawFirstEpoch says that epoch 0 had not ended by then, or that the topic is younger than the link. Without it, only the timestamps of producers can tell.
 	SawFirstEpoch bool
 }
 
