@@ -57,7 +57,7 @@ func shopVerbs(w *world) {
 	w.act("shop fail-back", func([]string) {
 		shown, ok := s.run("hawser link failback prod --yes")
 		if strings.Contains(shown, "run 'hawser link repair prod' first") { // a table has values that only Kafka has
-			s.typeLine("hawser link repair prod")
+			s.run("hawser link repair prod --yes")
 			_, ok = s.run("hawser link failback prod --yes")
 		}
 		if !ok {
