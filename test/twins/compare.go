@@ -64,8 +64,9 @@ func Compare(s Script, alone, switched Seen) (problems []string, readings map[Re
 		a, b := slices.DeleteFunc(slices.Clone(alone.got[i]), free), slices.DeleteFunc(slices.Clone(switched.got[i]), free)
 		reader, moved := Reader{one.group, one.tp}, one.verb == consume && readings != nil
 		reading := readings[reader]
+		followsLoss := alone.lost[i] && !slices.Contains(b, unknown)
 		switch {
-		case moved && alone.lost[i] && !slices.Contains(b, unknown), moved && onlyRepeats(a, b, earlier[reader]):
+		case moved && (followsLoss || onlyRepeats(a, b, earlier[reader])):
 			reading.add(a, b, earlier[reader])
 		case !slices.Equal(a, b):
 			differ("the reader gets", a, b)
